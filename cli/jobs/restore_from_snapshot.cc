@@ -202,7 +202,10 @@ Result<ExitCode> RestoreWithJournals(const MountCaller& mount, const v1::CloneRe
     if (::rename((path + staged).c_str(), path.c_str()) != 0)
       return Fail(
           Status::FromErrno(errno, "cannot rename the journal " + Printable(path + staged)));
-    console.err << fmt::format("Restored its journal {} too.\n", Printable(path));
+    console.err << fmt::format(
+        "Restored its journal {} too. It would corrupt any other version of the database: remove "
+        "it before you move one here.\n",
+        Printable(path));
   }
   return code;
 }

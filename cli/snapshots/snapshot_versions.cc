@@ -88,6 +88,13 @@ Result<ExitCode> RunSnapshotVersions(const VersionsOptions& options, const Conso
     return Fail(ErrorCode::kNotFound, "no snapshot has {}", QuotedPath(path.string()));
   struct stat live{};
   const bool exists = ::lstat(path.c_str(), &live) == 0;
+  if (std::filesystem::is_symlink(options.path, error)) {
+    console.err << fmt::format("cairn: these are the versions of {}, to which the link leads now\n",
+                               QuotedPath(path.string()));
+  } else if (S_ISDIR(versions.back().attributes.st_mode)) {
+    console.err << "cairn: a directory has a new version only if its list of names changes: see "
+                   "'cairn snapshot diff' for its files\n";
+  }
   Json array = Json::array();
   Table table({"MODIFIED", "SIZE", "SNAPSHOTS", "CURRENT", "PATH"});
   for (const FileVersion& version : versions) {

@@ -26,7 +26,8 @@ std::string NameOfDeletion(const TrashDeletion& deletion) {
 
 // Files such as MERGE_HEAD say that an operation is under way.
 bool IsStateOfGit(const v1::TrashItem* item) {
-  return item->deletion().program() == "git" && item->path().find(".git/") != std::string::npos;
+  return item->deletion().program().starts_with("git") &&
+         item->path().find(".git/") != std::string::npos;
 }
 
 // Once a program has begun to delete other files, its own are a part of that.

@@ -20,6 +20,7 @@ namespace cairn {
 namespace {
 
 constexpr int kMaxRestorePaths = 1 << 20;
+constexpr size_t kRecordedProgramBytes = 15;  // Linux truncates the name of a process.
 constexpr size_t kMaxDeletionLines = 10;
 
 struct TrashRestoreOptions {
@@ -46,7 +47,7 @@ Result<UndoCriteria> ParseUndoCriteria(const TrashRestoreOptions& options) {
     return Fail(ErrorCode::kInvalidArgument, "--to takes only one path or pattern");
   }
   UndoCriteria criteria;
-  criteria.program = options.program;
+  if (options.program) criteria.program = options.program->substr(0, kRecordedProgramBytes);
   if (options.since) {
     const auto now_ms = static_cast<uint64_t>(SystemClock().WallNow().seconds) * 1000;
     ASSIGN_OR_RETURN(criteria.since_ms, ParseRemovalTime(*options.since, now_ms));

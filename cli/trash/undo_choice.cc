@@ -155,15 +155,21 @@ class UndoChooser {
     }
   }
 
-  // `rm Cargo.lock` looks like a script that releases its lock, but the user should hear of it.
+  // `rm Cargo.lock` looks like a script that releases its lock, and a later `rm` is no candidate if
+  // its names are taken again. The user should hear of both.
   bool IsUnmentionedCommand(const UndoChoice& choice, const TrashDeletion& deletion) const {
-    const auto is_absent = [&](const v1::TrashItem* item) {
-      return !IsSuperseded(item) && !tree_.IsNamed(*item) && !tree_.FindAtTarget(*item);
-    };
-    return deletion.IsRoutine() && deletion.IsByCommand() &&
-           std::ranges::any_of(deletion.items, is_absent) &&
-           std::ranges::count(choice.chosen, deletion.name, &TrashDeletion::name) == 0 &&
-           std::ranges::count(choice.others, deletion.name, &TrashDeletion::name) == 0;
+    if (!deletion.IsByCommand() ||
+        std::ranges::count(choice.chosen, deletion.name, &TrashDeletion::name) > 0 ||
+        std::ranges::count(choice.others, deletion.name, &TrashDeletion::name) > 0)
+      return false;
+    if (deletion.IsRoutine()) {
+      return std::ranges::any_of(deletion.items, [&](const v1::TrashItem* item) {
+        return !IsSuperseded(item) && !tree_.IsNamed(*item) && !tree_.FindAtTarget(*item);
+      });
+    }
+    const auto& listed = choice.chosen.empty() ? choice.others : choice.chosen;
+    return !listed.empty() && deletion.newest().may_restore() &&
+           deletion.newest().id() > listed.front().newest().id();
   }
 
   // No restore in place brings back a file that was replaced, because its name is taken.
@@ -174,7 +180,8 @@ class UndoChooser {
     for (const TrashDeletion& other : choice.chosen) {
       if (!other.is_temporary || std::ranges::none_of(other.items, &v1::TrashItem::is_taken))
         continue;
-      if (std::ranges::any_of(removals,
+      if (other.newest().deletion().program() == "mv" ||
+          std::ranges::any_of(removals,
                               [&](const auto& each) { return IsSideEffectOf(each, other); }))
         choice.others.push_back(other);
     }
@@ -198,7 +205,7 @@ class UndoChooser {
     KeepItems([&](const auto* item) { return item == top || item->removed_ms() >= since_ms; });
     UndoChoice choice;
     for (const TrashDeletion& deletion : deletions_) {
-      if (tree_.is_in_repository && deletion.newest().deletion().program() == "git" &&
+      if (tree_.is_in_repository && deletion.newest().deletion().program().starts_with("git") &&
           !HasItem(deletion, top))
         continue;
       TrashDeletion wanted = deletion;

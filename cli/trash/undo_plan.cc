@@ -1,5 +1,7 @@
 #include "cli/trash/undo_plan.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <set>
 #include <string_view>
@@ -27,7 +29,10 @@ constexpr char kIsOfEarlierDirectory[] =
 bool MayMergeInto(const struct stat& existing, const v1::TrashItem& item, const TrashTree& tree) {
   constexpr mode_t kReadAndSearch = S_IRGRP | S_IXGRP | S_IROTH | S_IXOTH;
   const mode_t others = existing.st_mode & kReadAndSearch;
-  if (!S_ISDIR(existing.st_mode) || !S_ISDIR(item.mode()) || existing.st_uid != item.uid() ||
+  // A user cannot give a new directory to its former owner.
+  const bool owner_fits =
+      existing.st_uid == item.uid() || (existing.st_uid != 0 && existing.st_uid == ::geteuid());
+  if (!S_ISDIR(existing.st_mode) || !S_ISDIR(item.mode()) || !owner_fits ||
       (others & ~item.mode()) != 0)
     return false;
   const bool was_public = (~item.mode() & kReadAndSearch) == 0 && item.access_acl().empty();
@@ -130,12 +135,13 @@ class UndoPlanner {
   Status PlaceInExistingDirectory(const v1::TrashItem& item) {
     if (const std::optional<struct stat> existing = tree_.FindAtTarget(item)) {
       if (MayMergeInto(*existing, item, tree_) && tree_.supports_filters) {
-        if (existing->st_mode != item.mode() || existing->st_gid != item.gid() ||
+        if (existing->st_mode != item.mode() || existing->st_uid != item.uid() ||
+            existing->st_gid != item.gid() ||
             tree_.acl_of_target(item.path()) != item.access_acl()) {
           plan_.notes[item.path()] = fmt::format(
               "it keeps its present permissions and ACLs; the removed directory had mode {:o} and "
-              "group {}",
-              item.mode() & ALLPERMS, item.gid());
+              "owner {}:{}",
+              item.mode() & ALLPERMS, item.uid(), item.gid());
         }
         return OkStatus();
       }
@@ -184,6 +190,11 @@ class UndoPlanner {
     plan_.steps[step].items.push_back(&item);
     placed_[item.path()] = {&item, step};
     if (item.is_purged()) plan_.missing[item.path()] = "it was purged early because space was low";
+    if (tree_.is_in_place && tree_.IsNamed(item) && criteria_.entry == 0 &&
+        item.deletion().kind() == v1::Deletion::REPLACED) {
+      plan_.notes[item.path()] =
+          "this is not its last version, which was renamed or removed with the trash off";
+    }
     if (item.had_trash_off()) {
       plan_.missing[item.path()] =
           "the trash was off in it, so any files that it had were not kept";
@@ -204,7 +215,8 @@ class UndoPlanner {
     if (criteria_.entry != 0 || !criteria_.deletions.empty()) return;
     for (const v1::TrashItem& item : tree_.items) {
       const auto placed = placed_.find(item.path());
-      if (placed == placed_.end() || !IsRemovedByCommand(item) || item.is_purged()) continue;
+      const bool is_by_user = IsRemovedByCommand(item) || item.deletion().program() == "mv";
+      if (placed == placed_.end() || !is_by_user || item.is_purged()) continue;
       const v1::TrashItem& restored = *placed->second.item;
       const bool differs =
           S_ISDIR(item.mode())

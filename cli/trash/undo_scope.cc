@@ -54,6 +54,10 @@ Result<std::unique_ptr<UndoScope>> UndoScope::Fetch(const std::string& path,
     RETURN_IF_ERROR(loaded);
     return scope;
   }
+  if (path.find("**") != std::string::npos) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "'**' is not supported: give a pattern for each depth");
+  }
   const size_t slash = path.rfind('/', wildcard);
   const size_t begin = slash == std::string::npos ? 0 : slash + 1;
   scope = std::make_unique<UndoScope>();

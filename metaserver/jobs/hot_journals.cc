@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <string>
 
+#include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/snapshots/past_view.h"
+#include "metaserver/snapshots/snapshot_rows.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 #include "namespace/snapshot_ids.h"
 
@@ -19,11 +22,6 @@ InodeId ChildOrNone(const ReadView& view, InodeId directory, std::string_view na
   return InodeId(LoadEntry(view, directory, name).value_or(v1::DentryRecord()).inode());
 }
 
-InodeId LiveTargetOf(const ReadView& view, const v1::TreeJobOrder& order) {
-  const InodeId directory(order.directory());
-  return order.name().empty() ? directory : ChildOrNone(view, directory, order.name());
-}
-
 bool HasJournalInSnapshot(const ReadView& view, InodeId source) {
   const PastView past(view);
   const auto file = LoadRegularFile(past, source);
@@ -33,6 +31,31 @@ bool HasJournalInSnapshot(const ReadView& view, InodeId source) {
     const auto journal = LoadRegularFile(past, ChildOrNone(past, InodeId(file->parent()), name));
     return journal && journal->attributes().size() > 0;
   });
+}
+
+// DuckDB locks its whole file, and LevelDB and RocksDB their file LOCK. They create their logs by
+// path at any time, so those would appear among the restored files.
+Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId target) {
+  constexpr uint64_t kDuckHeaderBytes = 12288;
+  constexpr uint64_t kMinDuckBlockBytes = 16384;
+  const auto is_whole = [](const v1::LockEntry& lock) {
+    return !lock.flock() && lock.exclusive() && lock.first() == 0 && lock.last() >= INT64_MAX;
+  };
+  std::vector<InodeId> locked;
+  const auto add = [&](std::string_view key, const v1::LockRecord& locks) {
+    if (std::ranges::any_of(locks.held(), is_whole))
+      locked.emplace_back(schema::KeyNumber(key.substr(1)));
+    return true;
+  };
+  RETURN_IF_ERROR(ScanRows<v1::LockRecord>(view, schema::kLockPrefix, schema::kLockPrefix, add));
+  std::erase_if(locked, [&](InodeId id) {
+    const auto file = LoadRegularFile(view, id);
+    const bool is_database = file && file->attributes().links() > 0 &&
+                             (file->name() == "LOCK" ||
+                              file->attributes().size() % kMinDuckBlockBytes == kDuckHeaderBytes);
+    return !is_database || (id != target && !LiesInTree(view, id, target).value_or(false));
+  });
+  return locked;
 }
 
 }  // namespace
@@ -60,13 +83,15 @@ Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
                                                      const v1::TreeJobCommand& step) {
   std::vector<InodeId> databases;
   if (!step.is_in_place()) return databases;
-  if (step.kind() == v1::TreeJobCommand::START &&
-      HasJournalInSnapshot(view, InodeId(step.order().inode()))) {
-    databases.push_back(LiveTargetOf(view, step.order()));
+  if (step.kind() == v1::TreeJobCommand::START) {
+    const InodeId target = LiveTargetOf(view, step.order());
+    if (HasJournalInSnapshot(view, InodeId(step.order().inode()))) return std::vector{target};
+    return FindLockedDatabases(view, target);
   }
   if (step.kind() != v1::TreeJobCommand::PUBLISH) return databases;
   ASSIGN_OR_RETURN(const v1::TreeJobRecord job, LoadTreeJob(view, step.id()));
   if (job.has_replacement()) return databases;
+  ASSIGN_OR_RETURN(databases, FindLockedDatabases(view, LiveTargetOf(view, job.order())));
   const std::string prefix = LinkedCopyPrefix(job.id());
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
     const InodeId inode(schema::KeyNumber(key.substr(prefix.size())));

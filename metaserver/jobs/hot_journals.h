@@ -1,6 +1,6 @@
-// Finds the live databases beside which a restore in place would put a journal. A program
-// that has one open would apply that journal to its old file and delete it, which corrupts both
-// databases. So the leader refuses such a restore while they are open. Pure.
+// Finds the live databases whose programs would corrupt the result of a restore in place. They
+// would apply a restored journal to their old file, or put their own beside the restored one. So
+// the leader refuses such a restore while they are open. Pure.
 #pragma once
 
 #include <vector>

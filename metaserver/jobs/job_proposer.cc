@@ -81,7 +81,7 @@ Status JobProposer::CheckAreClosed(const std::vector<InodeId>& databases) const 
       continue;
     ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadInode(*parts_.state.View(), file));
     return Status::Error(ErrorCode::kTextBusy,
-                         "the database {} is open, and the snapshot's journal would corrupt it: "
+                         "the database {} is open, and its journals would be mixed up: "
                          "stop its program first, or use --to PATH",
                          Printable(record.name()));
   }

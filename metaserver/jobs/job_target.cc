@@ -11,6 +11,7 @@
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/quotas/quota_status.h"
 #include "metaserver/quotas/standing.h"
+#include "metaserver/snapshots/snapshot_rows.h"
 #include "namespace/names.h"
 #include "namespace/operations/new_entry.h"
 #include "namespace/rows/scan_rows.h"
@@ -159,6 +160,29 @@ Status PlaceResult(v1::InodeRecord& result, const v1::Time& now, v1::TreeJobReco
   }
   job.clear_top();
   return ShowUnder(id, order.name(), result, now, txn);
+}
+
+InodeId LiveTargetOf(const ReadView& view, const v1::TreeJobOrder& order) {
+  const InodeId directory(order.directory());
+  if (order.name().empty()) return directory;
+  return InodeId(LoadEntry(view, directory, order.name()).value_or(v1::DentryRecord()).inode());
+}
+
+Status CheckNoOverlap(const ReadView& view, const v1::TreeJobOrder& order,
+                      const std::vector<v1::TreeJobRecord>& jobs) {
+  const auto replaces = [&](const v1::TreeJobOrder& outer, const v1::TreeJobOrder& inner) {
+    if (!outer.is_in_place() || inner.kind() == v1::TreeJobOrder::CLONE) return false;
+    const InodeId top = LiveTargetOf(view, outer);
+    return top != InodeId() && (top == LiveTargetOf(view, inner) ||
+                                LiesInTree(view, InodeId(inner.directory()), top).value_or(false));
+  };
+  for (const v1::TreeJobRecord& job : jobs) {
+    if (IsDecided(job) || !(replaces(job.order(), order) || replaces(order, job.order()))) continue;
+    return Status::Error(
+        ErrorCode::kTextBusy,
+        "job {0} is restoring the same tree: wait for it, or run 'cairn job cancel {0}'", job.id());
+  }
+  return OkStatus();
 }
 
 }  // namespace cairn

@@ -22,4 +22,11 @@ Status CheckRoomForJob(const v1::TreeJobOrder& order, const v1::Time& now, const
 Status PlaceResult(v1::InodeRecord& result, const v1::Time& now, v1::TreeJobRecord& job,
                    MetadataTransaction& txn);
 
+// Returns what the order would replace, or 0.
+InodeId LiveTargetOf(const ReadView& view, const v1::TreeJobOrder& order);
+
+// Two restores in place would mix their entries, or the earlier one would undo the later one.
+Status CheckNoOverlap(const ReadView& view, const v1::TreeJobOrder& order,
+                      const std::vector<v1::TreeJobRecord>& jobs);
+
 }  // namespace cairn

@@ -129,6 +129,7 @@ Status StartTreeJob(const v1::Command& command, TreeJob& job, MetadataTransactio
     job = std::move(earlier);
     return OkStatus();
   }
+  RETURN_IF_ERROR(CheckNoOverlap(txn, order, jobs));
   if (IsRoot(order.caller())) order.set_keeps_owners(true);
   order.set_shown_source(order.shown_source().substr(0, kMostJobTextBytes));
   order.set_shown_target(order.shown_target().substr(0, kMostJobTextBytes));

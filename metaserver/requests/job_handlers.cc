@@ -9,6 +9,7 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/books/bookkeeper.h"
+#include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/tree_job_info.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/jobs/tree_job_runner.h"
@@ -149,8 +150,7 @@ void AddMountedDirectories(const ReadView& view, const SessionTable& sessions,
     const Result<v1::DentryRecord> entry = LoadEntry(view, directory, name);
     return InodeId(entry && S_ISDIR(entry->mode()) ? entry->inode() : 0);
   };
-  const InodeId above(order.directory());
-  const InodeId top = order.name().empty() ? above : child(above, order.name());
+  const InodeId top = LiveTargetOf(view, order);
   if (top == InodeId()) return;
   for (const std::string& path : sessions.MountedPaths()) {
     InodeId mounted = kRootInode;

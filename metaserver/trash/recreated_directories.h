@@ -9,6 +9,6 @@ namespace cairn {
 
 // Compares the two directories, which have the same path, and their removed ancestors.
 // kPermission: more users could reach an entry of `live`.
-Status CheckIsGuardedAsBefore(const ReadView& view, InodeId removed, InodeId live);
+Status CheckIsGuardedAsBefore(const ReadView& view, InodeId removed, InodeId live, uint32_t caller);
 
 }  // namespace cairn

@@ -357,7 +357,8 @@ Status PlanTrashMerge(const ReadView& view, const TrashReader& reader,
   if (!reader.MayList(source)) return {ErrorCode::kAccessDenied, "the directory may not be listed"};
   ASSIGN_OR_RETURN(const auto target, FindLiveDirectory(reader, request.target()));
   if (request.source() == request.target())
-    RETURN_IF_ERROR(CheckIsGuardedAsBefore(view, source.inode, target.inode));
+    RETURN_IF_ERROR(
+        CheckIsGuardedAsBefore(view, source.inode, target.inode, request.caller().uid()));
   selection.set_directory(source.inode.value);
   selection.set_since_ms(request.since_ms());
   if (request.has_remover()) selection.set_remover(request.remover());
@@ -385,7 +386,8 @@ Status PlanTrashEntry(const ReadView& view, const TrashReader& reader,
   RETURN_IF_ERROR(CheckName(name));
   ASSIGN_OR_RETURN(const auto target, FindLiveDirectory(reader, above));
   if (request.source() == request.target())
-    RETURN_IF_ERROR(CheckIsGuardedAsBefore(view, found.directory, target.inode));
+    RETURN_IF_ERROR(
+        CheckIsGuardedAsBefore(view, found.directory, target.inode, request.caller().uid()));
   plan.order.set_directory(target.inode.value);
   plan.order.set_name(std::string(name));
   plan.order.set_guessed_inodes(1 + entry.names_inside());

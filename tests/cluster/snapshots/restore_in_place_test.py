@@ -1,5 +1,6 @@
 """A restore keeps directories and their settings, and users reach the snapshots above them."""
 
+import fcntl
 import json
 import os
 import pathlib
@@ -221,6 +222,10 @@ def an_open_database_never_meets_a_restored_journal():
         with open(make(app, "duck", "duck.wal") / "duck"):
             snapshot("create", c.mount, "duck")
             assert "duck is open" in cairn("snapshot", "restore", app, "duck", "--replace").stderr
+        with open(app / "duck", "wb") as duck:
+            duck.truncate(12288)
+            fcntl.lockf(duck, fcntl.LOCK_EX)
+            assert "duck is open" in cairn("snapshot", "restore", app, "good", "--replace").stderr
         c.cairn("fsck")
 
 

@@ -264,6 +264,14 @@ def saving_over_a_name_does_not_hide_its_deletion():
         trash("restore", top / "travel", "--id", candidates(top / "travel")[1])
         assert (top / "travel").read_text() == "travel"
 
+        top = make(c.mount / "other", "junk", "conf", "edited", "x", "y")
+        shell("rm junk; rm conf; touch conf", top)
+        assert re.search("not undoing .*conf", trash("restore", top).stderr)
+        shell("sed -i s/e/E/ edited; mv edited moved; rm junk; mv x y", top)
+        assert "not its last version" in trash("restore", top / "edited").stderr
+        assert "'**'" in cairn("trash", "restore", top / "**/junk").stderr
+        assert "other/y" in cairn("trash", "restore", top, "--since", "1h").stderr
+
 
 def a_recreated_directory_exposes_no_named_file():
     with cluster(**SMALL) as c:
@@ -274,6 +282,11 @@ def a_recreated_directory_exposes_no_named_file():
         top.chmod(0o700)
         trash("restore", top / "sub/key")
         assert "had mode 711" in trash("restore", top).stderr
+
+        c.root.chmod(0o755)
+        shell(f"chmod 777 .; chown -R :{USER} top; chmod -R 770 top", c.mount)
+        done = as_user(USER, f"rm -r {top} && mkdir -m 770 {top} && cairn trash restore {top}")
+        assert done.returncode == 0 and (top / "sub/key").exists(), done
 
 
 def files_that_a_reader_closes_meanwhile_come_back():

@@ -274,6 +274,22 @@ TEST_F(TreeJobTest, WhatIsReplacedKeepsAName) {
   EXPECT_EQ(Picture("/s/a"), original);
 }
 
+TEST_F(TreeJobTest, RestoresInPlaceDoNotOverlap) {
+  const InodeId source = RootOf(Take(fs_.Resolve("/s/e")));
+  order_.set_kind(v1::TreeJobOrder::SNAPSHOT_RESTORE);
+  order_.set_replaces(true);
+  order_.set_is_in_place(true);
+  ASSERT_EQ(Start(source, "/s", "a"), Code::kOk);
+  const uint64_t first = id_;
+  EXPECT_EQ(Start(source, "/s", "a"), Code::kTextBusy);
+  EXPECT_EQ(Start(source, "/s/a", "b"), Code::kTextBusy);
+  EXPECT_EQ(Start(source, "/", "s"), Code::kTextBusy);
+  EXPECT_EQ(Start(source, "/", "to"), Code::kOk);
+  id_ = first;
+  Do(JobStep::FAIL, {Code::kCancelled, "cancelled"});
+  EXPECT_EQ(Start(source, "/s", "a"), Code::kOk);
+}
+
 TEST_F(TreeJobTest, EntriesThatAreAddedToADirectoryReplaceNone) {
   fs_.MakeFile("/to/other");
   EXPECT_EQ(Copy(fs_.Resolve("/s/a"), "/to", ""), Code::kOk);

@@ -9,6 +9,7 @@
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/layers/layer_rows.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/trash/deletion_gaps.h"
 #include "metaserver/trash/trash_rows.h"
 #include "namespace/rows/schema.h"
 
@@ -70,6 +71,7 @@ std::vector<std::string> KeysOfNoInode() {
           TrashedNameKey(kOwner, "name"),
           TrashQueueKey(/*is_large=*/true, 1, 1),
           TrashedInodeKey(kOwner),
+          TrashedDeletionKey({}),
           TrashedDirectoryKey(kOwner)};
 }
 
