@@ -28,6 +28,8 @@ std::vector<uint32_t> PieceCrcs(std::span<const std::byte> data, uint64_t offset
 // A change of one chunk. It carries `data`, or it fills whole blocks, or it copies whole blocks
 // from `source`. Data and copies are at most kMaxTransferBytes long.
 struct ChunkWrite {
+  enum class Keep { kNo, kWrittenBytes, kMappedPages };
+
   uint64_t offset = 0;  // Offsets count from the start of the file.
   uint64_t length = 0;
   Payload data{};
@@ -39,7 +41,8 @@ struct ChunkWrite {
   bool sync = false;  // The servers are asked to sync it before they reply.
   // A program was told that the bytes are written, so they are sent until their servers return.
   // The deadline then only limits other failures, and begins anew after each such try.
-  bool keep = false;
+  // Mapped pages may also wait for space, because their program cannot be told of a full disk.
+  Keep keep = Keep::kNo;
   // An earlier write of this generation has made the chunk, which the file may not know yet.
   std::optional<uint64_t> chunk_made_in{};
   bool is_shared = false;  // Other mounts write the file too, and may have made the chunk.

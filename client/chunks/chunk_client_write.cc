@@ -79,6 +79,8 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   void Cancel() override { End(Status(ErrorCode::kCancelled, "the file was removed"), {}); }
 
  private:
+  bool is_kept() const { return write_.keep != ChunkWrite::Keep::kNo; }
+
   void SetSending(bool is_sending) {
     if (std::exchange(is_sending_, is_sending) != is_sending)
       file_->CountPendingWrites(is_sending ? 1 : -1);
@@ -123,7 +125,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     const Duration timeout = std::max(kLongestWrite, 4 * scheduler_.latency());
     channel->CallAsync(
         v1::CHUNK_WRITE, request_, write_.data,
-        write_.keep ? Deadline::WithoutProgress(timeout) : AttemptDeadline(deadline_, timeout),
+        is_kept() ? Deadline::WithoutProgress(timeout) : AttemptDeadline(deadline_, timeout),
         [self = shared_from_this(), primary = target.route.server,
          round_trip = channel->round_trip()](const Result<RawReply>& reply) {
           self->OnReply(reply, primary, round_trip);
@@ -258,23 +260,28 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     // Only a metaserver can renew a token or tell of a truncation.
     const bool needs_metaserver =
         IsRetryable(status.code()) || status.code() == ErrorCode::kChunkMissing;
-    if (write_.keep && needs_metaserver && status.code() != ErrorCode::kFenced &&
+    if (is_kept() && needs_metaserver && status.code() != ErrorCode::kFenced &&
         !client_->metadata_->leases().IsRenewed()) {
       return OnOutage(status);
     }
     if (status.code() == ErrorCode::kNoSpace) return OnFullDisk(status);
-    if (write_.keep && IsOutage(status.code())) return OnOutage(status);
+    if (is_kept() && IsOutage(status.code())) return OnOutage(status);
     // A kept write runs out of time only if the same refusal comes again after a refresh.
-    if (write_.keep && refreshed_after_ != status.code()) deadline_ = Deadline::After(patience_);
+    if (is_kept() && refreshed_after_ != status.code()) deadline_ = Deadline::After(patience_);
     if (status.code() == ErrorCode::kChunkMissing) return OnChunkMissing(status);
     const Duration pause = backoff_.Next();
     if (!IsRetryable(status.code()) || deadline_.Left() <= pause) return End(status, {});
     RetryAfter(pause, status);
   }
 
-  // A write that follows `rm` gets one more try, when the disk has learned of the removal.
   void OnFullDisk(const Status& status) {
     client_->near_full_->HeardOfDisk();
+    // The program has allocated these pages, and relies on them: SQLite's index of its log must
+    // never go back in time.
+    if (write_.keep == ChunkWrite::Keep::kMappedPages && file_->tokens().WritesAboveBase()) {
+      return OnOutage(status);
+    }
+    // A write that follows `rm` gets one more try, when the disk has learned of the removal.
     const Duration pause = client_->near_full_->TimeUntilReleased();
     if (pause == Duration::zero() || deadline_.Left() <= pause ||
         std::exchange(has_awaited_release_, true)) {
@@ -297,12 +304,12 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
 
   // The end of a kept write's own time must not make the leader look late.
   Deadline RefreshDeadline() const {
-    return write_.keep ? Deadline::After(kLongestRefresh) : Earlier(deadline_, kLongestRefresh);
+    return is_kept() ? Deadline::After(kLongestRefresh) : Earlier(deadline_, kLongestRefresh);
   }
 
   // A leader that renews the session may still be late with other answers, which is an outage too.
   void SendAfterRefresh(const Status& failure, bool was_answered) {
-    if (write_.keep && !was_answered) return OnOutage(failure);
+    if (is_kept() && !was_answered) return OnOutage(failure);
     refreshed_after_ = failure.code();
     Send();
   }

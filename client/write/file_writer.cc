@@ -124,6 +124,7 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
     if (buffer.empty()) NoteProgress();
     const uint64_t before = buffer.charge();
     buffer.Insert(offset, data, rounds_.AddWrite());
+    if (kind.writeback) last_mapped_write_ = rounds_.newest();
     owner_.OnContentsChanged(offset, offset + data.size());
     first = commits_.OnModified(context_.metadata->session().file_clock().Now(), kind.clear_set_id);
     references_.OnWrite();
@@ -449,12 +450,13 @@ Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRu
 
 void FileWriter::Send(const Segment& frame) {
   ChunkWrite write = ChunkWrite::Of(frame.offset, frame.payload());
-  write.keep = true;
+  write.keep = ChunkWrite::Keep::kWrittenBytes;
   {
     absl::MutexLock lock(&mu_);
     write.sync = syncs_.SyncsItself(frame);
     write.is_urgent = waiters_ > 0 || write.sync;
     write.is_shared = admission_.is_shared();
+    if (frame.first_write <= last_mapped_write_) write.keep = ChunkWrite::Keep::kMappedPages;
   }
   context_.chunks->Write(Shared(), std::move(write), Deadline::After(context_.background_timeout),
                          [this, frame](const Status& status, const WriteAck& ack) {

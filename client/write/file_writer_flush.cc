@@ -37,7 +37,7 @@ Status FileWriter::TimedOut(std::string_view what) const {
   const Status outage = context_.chunks->kept().cause();
   return Status::Error(
       ErrorCode::kDeadlineExceeded, "inode {}: {}{}{}", id(), what,
-      outage.ok() ? "" : "; writes are kept for servers that are away: ", outage.message());
+      outage.ok() ? "" : "; writes are kept for servers that are away or full: ", outage.message());
 }
 
 Status FileWriter::TimedOutUnstored() const {

@@ -27,7 +27,7 @@ std::optional<ChunkWrite> Promotion::NextWrite() {
   if (unwritten_.empty()) return std::nullopt;
   ChunkWrite write = ChunkWrite::Of(unwritten_.back().offset, unwritten_.back().bytes);
   write.only_generation = generation_;
-  write.keep = true;
+  write.keep = ChunkWrite::Keep::kWrittenBytes;
   unwritten_.pop_back();
   return write;
 }

@@ -1,9 +1,12 @@
 """The space that snapshots, clones and the trash hold is counted, and comes back without cost."""
 
+import contextlib
 import json
 import os
 import random
 import re
+import sqlite3
+import subprocess
 import threading
 
 from accounting.books_test import CAIRN, SMALL, USER, cairn
@@ -216,6 +219,32 @@ def a_write_right_after_a_removal_gets_the_space():
         write_at(c.mount / "new", 0, bytes(8 * MIB))
 
 
+def mapped_pages_under_a_snapshot_wait_for_space():
+    """SQLite overwrites committed transactions if the mapped index of its log loses changes."""
+    with cluster(**SMALL) as c:
+        c.give_disks(200)
+        # A child that started later would write the pages back when it closes the descriptor.
+        script = f"""cd {c.mount}; read _; sync db-shm; {CAIRN} snapshot create . one >&2; echo
+                     read _; dd if=/dev/zero of=all bs=1M conv=fsync; echo; sync db-shm"""
+        with subprocess.Popen(["sh", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.DEVNULL, bufsize=0) as other:
+            database = sqlite3.connect(c.mount / "db", isolation_level=None)
+            database.executescript("pragma journal_mode=wal; create table t(x)")
+            inserts = "insert into t select randomblob(500);" * 20
+            for _ in range(2):
+                database.executescript(inserts)
+                other.stdin.write(b"\n")
+                other.stdout.readline()
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                other.wait(5)
+            assert database.execute("select count(*) from t").fetchall() == [(40,)]
+            (c.mount / "all").unlink()
+            assert other.wait(60) == 0
+        database.executescript(inserts)
+        database.close()
+        assert run("sqlite3", c.mount / "db", "select count(*) from t").stdout == "60\n"
+
+
 def missed_snapshots_and_full_quotas_raise_events():
     with cluster(**SMALL) as c:
         c.give_disks(200)
@@ -238,4 +267,5 @@ if __name__ == "__main__":
          a_dead_host_stops_only_the_trees_that_need_it,
          an_unaligned_hole_frees_space_on_a_full_disk,
          a_write_right_after_a_removal_gets_the_space,
+         mapped_pages_under_a_snapshot_wait_for_space,
          missed_snapshots_and_full_quotas_raise_events)
