@@ -6,7 +6,8 @@ from collections.abc import Callable
 from team_cluster import TeamCluster
 
 # These describe the users and the past, not the state of the servers.
-NOTICES = {"QUOTA_FULL", "QUOTA_NEARLY_FULL", "WRITES_LOST", "SNAPSHOT_MISSED"}
+NOTICES = {"QUOTA_FULL", "QUOTA_NEARLY_FULL", "WRITES_LOST", "SNAPSHOT_MISSED",
+           "TRASH_PURGED_EARLY"}
 NOTICE_SECONDS = 60
 
 
