@@ -15,6 +15,11 @@ std::optional<struct stat> StatRegularFile(const std::string& path) {
   return found;
 }
 
+bool HasSizeOfDatabase(const std::string& path) {
+  const std::optional<struct stat> file = StatRegularFile(path);
+  return file && file->st_size % kMinPageBytes == 0;
+}
+
 }  // namespace
 
 Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source,
@@ -24,12 +29,13 @@ Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source
   for (const std::string_view suffix : kJournalSuffixes) {
     if (suffix == "-shm") continue;  // SQLite rebuilds this index.
     if (target.ends_with(suffix) &&
-        StatRegularFile(target.substr(0, target.size() - suffix.size()))) {
+        HasSizeOfDatabase(target.substr(0, target.size() - suffix.size()))) {
       return Fail(ErrorCode::kExists,
                   "{} is a journal, and would corrupt the present database: restore the database, "
                   "which brings it along",
                   Printable(target));
     }
+    if (!HasSizeOfDatabase(source)) continue;
     const std::string path = target + std::string(suffix);
     const auto then = StatRegularFile(source + std::string(suffix));
     const auto now = StatRegularFile(path);

@@ -10,6 +10,7 @@
 
 namespace cairn {
 
+inline constexpr int kMinPageBytes = 512;  // The size of a database is a multiple of this.
 inline constexpr std::string_view kJournalSuffixes[] = {"-journal", "-wal", "-shm", ".wal"};
 
 // Returns the suffixes of the journals that must be restored with the file `source` of a snapshot.

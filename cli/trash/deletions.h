@@ -11,7 +11,6 @@
 namespace cairn {
 
 inline constexpr uint64_t kRelatedDeletionMs = 60'000;
-inline constexpr int kMinPageBytes = 512;  // Of a database.
 
 using TrashItems = std::vector<const v1::TrashItem*>;
 

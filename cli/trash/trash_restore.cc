@@ -133,6 +133,11 @@ Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
     });
     if (journal == tree.items.end() || planned.contains(journal->id()) || tree.stat_target(""))
       continue;
+    if (scope.IsWritten(database) || (*journals)->IsWritten(*journal)) {
+      return Status::Error(ErrorCode::kTextBusy,
+                           "a program is still writing the database {}: stop it first",
+                           QuotedPath(scope.SourceOf(database.path())));
+    }
     UndoCriteria criteria;
     criteria.entry = journal->id();
     ASSIGN_OR_RETURN(undos.emplace_back(), PrepareUndo(path, to, criteria));

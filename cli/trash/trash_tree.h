@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,7 +19,8 @@ struct TrashTree {
   // top is the directory before its first wildcard.
   std::vector<v1::TrashItem> items;
   std::vector<v1::TrashGap> gaps;
-  size_t named_depth = 0;  // Number of names in the pattern, or 0.
+  std::set<uint64_t> written;  // Entries whose files a program had open for writing.
+  size_t named_depth = 0;      // Number of names in the pattern, or 0.
   bool is_live_directory = false;
   bool is_in_place = true;
   bool is_in_repository = false;  // The top is a directory such as .git, or lies in one.

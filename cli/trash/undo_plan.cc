@@ -22,6 +22,8 @@ constexpr char kDirectoryDiffers[] =
 constexpr char kMeetsForeignJournal[] =
     "a database could meet a journal that is not its own: use --to PATH, and put them together "
     "only if you know that they match";
+constexpr char kDatabaseIsWritten[] =
+    "a program is still writing this database: stop it, and repeat the command";
 constexpr char kIsOfEarlierDirectory[] =
     "it was in an earlier directory of this path: repeat the command to add it";
 
@@ -93,13 +95,10 @@ class UndoPlanner {
   }
 
   Result<UndoPlan> Plan(const std::vector<TrashDeletion>& chosen) {
-    const ItemsByPath wanted = FindWanted(chosen);
-    for (const auto& [path, item] : wanted) {
-      const std::string_view name = DatabaseOfJournal(path);
-      const auto database = name.empty() ? wanted.end() : wanted.find(name);
-      const bool is_foreign =
-          database != wanted.end() && !MayJoin(tree_.items, *item, *database->second);
-      RETURN_IF_ERROR(is_foreign ? LeaveOut(*item, kMeetsForeignJournal) : Place(*item));
+    wanted_ = FindWanted(chosen);
+    for (const auto& [path, item] : wanted_) {
+      const std::string_view obstacle = FindObstacleOfDatabase(*item);
+      RETURN_IF_ERROR(obstacle.empty() ? Place(*item) : LeaveOut(*item, obstacle));
     }
     for (UndoStep& step : plan_.steps) {
       RETURN_IF_ERROR(Select(step));
@@ -116,6 +115,36 @@ class UndoPlanner {
     const v1::TrashItem* item = nullptr;
     size_t step = 0;
   };
+
+  const v1::TrashItem* FindWantedDatabase(const v1::TrashItem& journal) const {
+    const std::string_view path = DatabaseOfJournal(journal.path());
+    const auto found = path.empty() ? wanted_.end() : wanted_.find(path);
+    return found == wanted_.end() ? nullptr : found->second;
+  }
+
+  // A database and its journals come back together or not at all.
+  std::string_view FindObstacleOfDatabase(const v1::TrashItem& item) const {
+    const v1::TrashItem* database = FindWantedDatabase(item);
+    if (database != nullptr && !MayJoin(tree_.items, item, *database)) return kMeetsForeignJournal;
+    if (database == nullptr) database = &item;
+    if (tree_.written.empty() || !MayBeDatabase(*database)) return "";
+    for (const std::string_view suffix : kJournalSuffixes) {
+      const auto journal = wanted_.find(database->path() + std::string(suffix));
+      if (journal == wanted_.end()) continue;
+      if (tree_.written.contains(journal->second->id()) || tree_.written.contains(database->id()))
+        return kDatabaseIsWritten;
+    }
+    return "";
+  }
+
+  // An earlier restore has left the journal behind, and its database is unchanged.
+  bool CompletesDatabase(const v1::TrashItem& journal) const {
+    const v1::TrashItem* database = FindWantedDatabase(journal);
+    if (database == nullptr || !WentWithDatabase(journal, *database)) return false;
+    const std::optional<struct stat> existing = tree_.FindAtTarget(*database);
+    return existing && existing->st_ino != database->inode() &&
+           IsRestoredAlready(*existing, *database);
+  }
 
   // REQUIRES: the item's parent was placed before.
   Status Place(const v1::TrashItem& item) {
@@ -159,7 +188,7 @@ class UndoPlanner {
         !tree_.HasTargetDirectory(ParentInTrashTree(item.path()))) {
       return LeaveOut(item, "another deletion has removed its directory");
     }
-    if (S_ISREG(item.mode()) && tree_.has_foreign_partner(item)) {
+    if (S_ISREG(item.mode()) && tree_.has_foreign_partner(item) && !CompletesDatabase(item)) {
       return LeaveOut(item, kMeetsForeignJournal);
     }
     return Add(item, StepFor(item));
@@ -332,6 +361,7 @@ class UndoPlanner {
   const TrashTree& tree_;
   const UndoCriteria& criteria_;
   std::map<uint64_t, TrashItems> children_;  // By directory.
+  ItemsByPath wanted_;
   std::map<std::string_view, Placed> placed_;
   std::set<std::string_view> left_out_;  // Directories.
   std::map<uint64_t, size_t> merges_;    // The step of each directory.

@@ -9,13 +9,17 @@
 
 #include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_wait.h"
+#include "cli/trash/deletions.h"
 #include "cli/trash/journal_pairs.h"
 #include "cli/trash/trash_pages.h"
+#include "common/backoff.h"
 #include "common/hash.h"
 #include "common/printable.h"
 
 namespace cairn {
 namespace {
+
+constexpr Duration kLongestCloseDelay = std::chrono::seconds(3);
 
 // A leader of 0.3 names no inodes. An entry lay in the next directory of its path to be removed.
 void GuessDirectories(std::vector<v1::TrashItem>& items) {
@@ -113,9 +117,21 @@ Status UndoScope::LoadItems(const MountCaller& mount) {
     RETURN_IF_ERROR(FetchTrashPages(mount, request, add));
   }
   request.set_only_written(true);
-  return FetchTrashPages(mount, request, [&](const v1::ListTrashResponse& page) {
-    for (const v1::TrashItem& item : page.items()) written_.insert(item.id());
-  });
+  // A mount reports a close a moment late, and a database is left out as a whole.
+  const Deadline patience = Deadline::After(kLongestCloseDelay);
+  Backoff backoff;
+  bool has_database = false;
+  do {
+    has_database = false;
+    tree_.written.clear();
+    RETURN_IF_ERROR(FetchTrashPages(mount, request, [&](const v1::ListTrashResponse& page) {
+      for (const v1::TrashItem& item : page.items()) {
+        tree_.written.insert(item.id());
+        has_database |= MayBeDatabase(item) || !DatabaseOfJournal(item.path()).empty();
+      }
+    }));
+  } while (has_database && backoff.Sleep(patience));
+  return OkStatus();
 }
 
 void UndoScope::KeepMatches(const std::string& pattern) {

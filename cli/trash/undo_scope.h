@@ -4,7 +4,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "cli/files/mount_caller.h"
@@ -23,7 +22,7 @@ class UndoScope {
   // Whatever was concluded from tree().stat_target is void unless this is ok.
   const Status& target_status() const { return target_status_; }
   // A program had the file open for writing when the tree was fetched.
-  bool IsWritten(const v1::TrashItem& item) const { return written_.contains(item.id()); }
+  bool IsWritten(const v1::TrashItem& item) const { return tree_.written.contains(item.id()); }
   // False if the leader is of 0.3, so that hard links look like separate files.
   bool knows_inodes() const { return knows_inodes_; }
 
@@ -45,7 +44,6 @@ class UndoScope {
   std::string source_;  // These two are relative to the base.
   std::string target_;
   TrashTree tree_;
-  std::set<uint64_t> written_;
   bool knows_inodes_ = true;
   std::map<std::string, std::optional<struct stat>> targets_;
   Status target_status_;

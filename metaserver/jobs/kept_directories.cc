@@ -52,6 +52,27 @@ Status CheckMayStay(const v1::Replacement::Directory& pair, const v1::TreeJobOrd
   return internal::StatusOf(CheckSwap(txn, QuotaId::OfDirectory(InodeId(pair.live())), swap, now));
 }
 
+// A snapshot is guarded by the present permissions of the directories above its own. Only a
+// directory that the restored tree lacks was never reachable with the former ones.
+Status CheckNoSnapshotExposed(const v1::Replacement& progress, const ReadView& view) {
+  std::vector<bool> is_opened;
+  for (const v1::Replacement::Directory& pair : progress.directories()) {
+    ASSIGN_OR_RETURN(const v1::InodeRecord live, LoadDirectory(view, InodeId(pair.live())));
+    const bool is_below_opened = !is_opened.empty() && is_opened[pair.parent()];
+    if (is_below_opened && live.attributes().snapshots() > 0 && pair.restored() == 0) {
+      return Status::Error(ErrorCode::kPermission,
+                           "the former mode of a directory above {} would expose its snapshots: "
+                           "set that mode yourself first, or use --to PATH",
+                           Printable(live.name()));
+    }
+    const uint32_t mode =
+        LoadDirectory(view, InodeId(pair.restored())).value_or(live).attributes().mode();
+    is_opened.push_back(is_below_opened ||
+                        (mode & ~live.attributes().mode() & (S_IXGRP | S_IXOTH)) != 0);
+  }
+  return OkStatus();
+}
+
 // Adds directories without settings, the highest first. Mounts and programs may have them open.
 class PlainDirectories {
  public:
@@ -161,6 +182,7 @@ Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::Tree
       pair.set_parent(static_cast<uint32_t>(i));
     }
   }
+  RETURN_IF_ERROR(CheckNoSnapshotExposed(job.replacement(), txn));
   return PlainDirectories(job, txn).Add();
 }
 

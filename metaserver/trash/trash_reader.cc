@@ -11,6 +11,7 @@
 #include "metaserver/transactions/request_check.h"
 #include "metaserver/transactions/timers.h"
 #include "metaserver/trash/deletion_gaps.h"
+#include "metaserver/trash/open_databases.h"
 #include "namespace/names.h"
 #include "permissions/access.h"
 
@@ -295,7 +296,9 @@ Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& requ
   const auto add = [&](InodeId directory, const Place& place, const NameInTrash& name) {
     for (auto entry = name.row.entries().rbegin(); entry != name.row.entries().rend(); ++entry) {
       if (entry->is_purged() && !request.is_complete()) continue;
-      if (request.only_written() && !HasWriter(view_, InodeId(entry->inode())).value_or(false)) {
+      const InodeId inode(entry->inode());
+      if (request.only_written() && !HasWriter(view_, inode).value_or(false) &&
+          !IsOpenDatabase(view_, inode)) {
         continue;
       }
       v1::TrashItem& item = *response.add_items() = Describe(directory, place, name.name, *entry);

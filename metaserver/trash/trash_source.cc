@@ -11,6 +11,7 @@
 #include "common/printable.h"
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/trash/open_databases.h"
 #include "metaserver/trash/recreated_directories.h"
 #include "metaserver/trash/trash_entries.h"
 #include "metaserver/trash/trash_reader.h"
@@ -95,6 +96,7 @@ class TrashSource final : public TreeSource {
   bool is_merge() const { return selection_.name().empty(); }
   SourceEntry SourceEntryOf(std::string name, v1::TrashedInode kept, bool is_live = false) const;
   Status CheckTopIsThere() const;
+  bool MayCopy(const InodeToRestore& file) const;
   const v1::TrashEntry* Choose(InodeId parent, const v1::TrashedName& row) const;
   bool WasRestored(InodeId parent, std::string_view name, const v1::TrashEntry& entry) const;
   // Returns false when the directory has no more names.
@@ -143,6 +145,12 @@ Status TrashSource::CheckTopIsThere() const {
   return {ErrorCode::kNotFound, "the entry has left the trash meanwhile"};
 }
 
+bool TrashSource::MayCopy(const InodeToRestore& file) const {
+  const InodeId inode(file.kept.inode().attributes().inode());
+  if (order_.relinks() && file.is_live && IsOpenDatabase(view_, inode)) return false;
+  return IsAtRest(view_, file, selection_.synced_era());
+}
+
 Result<SourceEntry> TrashSource::Top() {
   RETURN_IF_ERROR(CheckTopIsThere());
   if (!top_) {
@@ -155,7 +163,7 @@ Result<SourceEntry> TrashSource::Top() {
     return SourceEntryOf("", std::move(live));
   }
   ASSIGN_OR_RETURN(InodeToRestore found, LoadInodeToRestore(view_, *top_));
-  if (!IsAtRest(view_, found, selection_.synced_era())) {
+  if (!MayCopy(found)) {
     return Fail(ErrorCode::kTextBusy, "a program is still writing the file");
   }
   return SourceEntryOf("", std::move(found.kept), found.is_live);
@@ -192,7 +200,7 @@ Result<SourcePage> TrashSource::List(std::string_view place, std::string_view cu
       if (taken) continue;
     }
     ASSIGN_OR_RETURN(InodeToRestore found, LoadInodeToRestore(view_, *entry));
-    if (!IsAtRest(view_, found, selection_.synced_era())) continue;
+    if (!MayCopy(found)) continue;
     bytes += found.kept.ByteSizeLong();
     page.entries.push_back(
         SourceEntryOf(std::move(name.name), std::move(found.kept), found.is_live));

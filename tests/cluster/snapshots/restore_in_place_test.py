@@ -272,6 +272,10 @@ def restored_files_are_guarded_as_before():
         run("setfacl", "-b", private)
         replace(private)
         assert "denied" in as_user(USER, f"cat {private}/key").stderr
+
+        private.chmod(0o700)
+        snapshot("create", make(private / "newer", "secret"), "own")
+        assert "would expose" in cairn("snapshot", "restore", private, "good", "--replace").stderr
         c.cairn("fsck")
 
 

@@ -1,6 +1,7 @@
 """A trash restore undoes one deletion beside real programs, and reports what it leaves out."""
 
 import contextlib
+import fcntl
 import json
 import os
 import re
@@ -251,6 +252,25 @@ def a_surviving_log_joins_only_its_own_database():
             assert names(top) == ["db", "readme"]
 
 
+def a_running_database_is_not_split_from_its_log():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "readme")
+        shell("sqlite3 db 'PRAGMA journal_mode = WAL' 'CREATE TABLE t(n)'", top)
+        with contextlib.closing(sqlite3.connect(top / "db", isolation_level=None)) as database:
+            database.execute("INSERT INTO t VALUES (1)")
+            run("rm", "-r", top)
+            database.execute("INSERT INTO t VALUES (2)")
+            assert cairn("trash", "restore", top).returncode == 7 and names(top) == ["readme"]
+        wait_until(lambda: cairn("trash", "restore", top).returncode == 0, 20, "the close")
+        assert shell("sqlite3 db 'SELECT count(*) FROM t'", top) == "2\n"
+
+        with open(top / "db", "r+b") as idle:  # As DuckDB holds its file.
+            fcntl.lockf(idle, fcntl.LOCK_EX)
+            run("rm", top / "db", top / "readme")
+            partial = cairn("trash", "restore", top, "--since", "1h", "--program", "rm")
+            assert partial.returncode == 7 and names(top) == ["readme"], partial
+
+
 def saving_over_a_name_does_not_hide_its_deletion():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", "a", "travel", "travel-journal")
@@ -315,4 +335,5 @@ if __name__ == "__main__":
          gaps_in_surviving_directories_are_reported, a_surviving_log_joins_only_its_own_database,
          repositories_and_lock_files_are_not_skipped_silently,
          a_recreated_directory_exposes_no_named_file, saving_over_a_name_does_not_hide_its_deletion,
+         a_running_database_is_not_split_from_its_log,
          purged_and_emptied_files_are_reported, files_that_a_reader_closes_meanwhile_come_back)
