@@ -7,7 +7,6 @@ import subprocess
 import sys
 import time
 
-from hand_made import mount_processes
 from harness import cluster, is_running, main, run, wait_until
 from mounts.mount_test import source, tls_options
 
@@ -100,7 +99,7 @@ def killed_processes_are_gone_and_the_mount_resumes():
 
 def a_second_signal_ends_a_mount_that_cannot_write_back():
     with cluster(chunkservers=1, copies=1) as c:
-        [pid] = mount_processes(c.directory)
+        pid = c.pid("client1")
         (c.mount / "file").write_bytes(os.urandom(4 << 20))
         pause_all(c)
         caller = start_until_it_waits("stat", c.mount / "file")

@@ -141,7 +141,7 @@ def exit_codes_are_those_of_whoever_asked():
 def a_signal_does_not_cut_the_last_flush_short():
     with cluster() as c:
         data = os.urandom(64 << 20)
-        [pid] = mount_processes(c)
+        pid = c.pid("client1")
         (c.mount / "file").write_bytes(data)
         run("umount", c.mount)
         if is_running(pid):
