@@ -68,10 +68,12 @@ bool HasForeignPartner(const std::string& target, const v1::TrashItem& item, boo
     return !S_ISDIR(file.st_mode) && !(is_in_place && may_fit && IsOlderThanRemoval(file, item));
   };
   const std::string database(DatabaseOfJournal(target));
-  if (struct stat file{}; ::stat(database.c_str(), &file) == 0 && file.st_size % kMinPageBytes != 0)
-    return false;
-  // A database that removes its own journal commits by that.
-  if (!database.empty()) return is_foreign(database, IsRemovedByCommand(item));
+  if (!database.empty()) {
+    struct stat file{};
+    if (::stat(database.c_str(), &file) == 0 && file.st_size % kMinPageBytes != 0) return false;
+    // A database that removes its own journal commits by that.
+    return is_foreign(database, IsRemovedByCommand(item));
+  }
   return MayBeDatabase(item) && std::ranges::any_of(kJournalSuffixes, [&](std::string_view suffix) {
            return is_foreign(target + std::string(suffix), /*may_fit=*/true);
          });

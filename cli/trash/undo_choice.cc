@@ -206,8 +206,10 @@ class UndoChooser {
     UndoChoice choice;
     for (const TrashDeletion& deletion : deletions_) {
       if (tree_.is_in_repository && deletion.newest().deletion().program().starts_with("git") &&
-          !HasItem(deletion, top))
+          !HasItem(deletion, top)) {
+        if (!deletion.IsRoutine()) choice.others.push_back(deletion);
         continue;
+      }
       TrashDeletion wanted = deletion;
       const bool is_routine = deletion.IsRoutine() && !deletion.IsByCommand();
       std::erase_if(wanted.items, [&](const v1::TrashItem* item) {

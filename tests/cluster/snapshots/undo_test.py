@@ -217,7 +217,7 @@ def repositories_and_lock_files_are_not_skipped_silently():
         assert names(top) == before
 
         shell("git symbolic-ref OLD refs/heads/x; git symbolic-ref -d OLD; rm -r .git", top)
-        trash("restore", top / ".git", "--since", "1h")
+        assert re.search("not undoing .*OLD", trash("restore", top / ".git", "--since=1h").stderr)
         assert names(top) == before
 
         top = make(c.mount / "other", "Cargo.lock", "right/a", "right/b", "wrong/a")
