@@ -84,6 +84,13 @@ void ClimbWithinSnapshot(PlaceInSnapshot& place) {
   }
 }
 
+// Any other error must not lead to another snapshot of the same name.
+bool IsAbsentFromSnapshot(const PlaceInSnapshot& place) {
+  const Result<LocalFile> file =
+      FindLocalFile((place.directory / place.snapshot / place.rest).string());
+  return !file && file.error().code() == ErrorCode::kNotFound;
+}
+
 // Of the snapshots with that name, the nearest one that has the path counts, or else the nearest.
 Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
                                             const std::string& name) {
@@ -101,9 +108,7 @@ Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
       ASSIGN_OR_RETURN(const bool has_it, HasSnapshot(place.directory, name));
       if (has_it) ClimbWithinSnapshot(place);
       if (has_it && place.directory != path) place.rest = path.lexically_relative(place.directory);
-      if (has_it && (place.rest.empty() ||
-                     FindLocalFile((place.directory / place.snapshot / place.rest).string())))
-        return place;
+      if (has_it && !IsAbsentFromSnapshot(place)) return place;
       if (has_it && !nearest) nearest = place;
     }
     if (!place.directory.has_relative_path()) break;
