@@ -214,7 +214,8 @@ def an_unaligned_hole_frees_space_on_a_full_disk():
 def a_write_right_after_a_removal_gets_the_space():
     with cluster(**SMALL) as c:
         c.give_disks(200)
-        run("dd", "if=/dev/zero", f"of={c.mount}/all", "bs=1M", "conv=fsync", check=False)
+        full = run("dd", "if=/dev/zero", f"of={c.mount}/all", "bs=1M", "conv=fsync", check=False)
+        assert "No space left" in full.stderr, full
         (c.mount / "all").unlink()
         write_at(c.mount / "new", 0, bytes(8 * MIB))
 
