@@ -40,6 +40,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     SetSending(true);
     request_.set_fill(write_.fill);
     request_.set_sync(write_.sync);
+    request_.set_is_mapped(write_.keep == ChunkWrite::Keep::kMappedPages);
     if (write_.data.empty()) request_.set_length(static_cast<uint32_t>(write_.length));
   }
 
@@ -276,11 +277,6 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
 
   void OnFullDisk(const Status& status) {
     client_->near_full_->HeardOfDisk();
-    // The program has allocated these pages, and relies on them: SQLite's index of its log must
-    // never go back in time.
-    if (write_.keep == ChunkWrite::Keep::kMappedPages && file_->tokens().WritesAboveBase()) {
-      return OnOutage(status);
-    }
     // A write that follows `rm` gets one more try, when the disk has learned of the removal.
     const Duration pause = client_->near_full_->TimeUntilReleased();
     if (pause == Duration::zero() || deadline_.Left() <= pause ||

@@ -40,9 +40,10 @@ void FakeChunkStore::FailWrites(Status status) {
   write_failure_ = std::move(status);
 }
 
-void FakeChunkStore::SetAvailable(uint64_t bytes) {
+void FakeChunkStore::SetAvailable(uint64_t bytes, bool copies_on_write) {
   absl::MutexLock lock(&mu_);
   available_ = bytes;
+  copies_on_write_ = copies_on_write;
 }
 
 bool FakeChunkStore::Has(ChunkId id) const {
@@ -440,7 +441,9 @@ Status FakeChunkStore::Adopt(ChunkId id) {
 
 Result<DiskSpace> FakeChunkStore::Space() {
   absl::MutexLock lock(&mu_);
-  return DiskSpace{uint64_t{1} << 40, available_};
+  DiskSpace space{uint64_t{1} << 40, available_};
+  space.copies_on_write = copies_on_write_;
+  return space;
 }
 
 ChunkStoreCounters FakeChunkStore::Counters() {

@@ -34,7 +34,7 @@ class FakeChunkStore final : public ChunkStore {
   void FailInstalls(Status status);
   // The bytes that DropAside or CopyAside kept of the chunk last; empty if none did.
   std::string AsideBytes(ChunkId id) const;
-  void SetAvailable(uint64_t bytes);
+  void SetAvailable(uint64_t bytes, bool copies_on_write = false);
   // Called for every Write before anything changes. Set while nothing is written.
   void OnWrite(std::function<void(const ChunkWrite&)> hook) { on_write_ = std::move(hook); }
   // Called for every InstallBlocks. Set before the server runs or while nothing is installed.
@@ -136,6 +136,7 @@ class FakeChunkStore final : public ChunkStore {
   Status write_failure_ ABSL_GUARDED_BY(mu_);
   Status install_failure_ ABSL_GUARDED_BY(mu_);
   uint64_t available_ ABSL_GUARDED_BY(mu_) = uint64_t{1} << 40;
+  bool copies_on_write_ ABSL_GUARDED_BY(mu_) = false;
   ChunkStoreCounters counters_ ABSL_GUARDED_BY(mu_);
   int writes_ ABSL_GUARDED_BY(mu_) = 0;
   int syncs_ ABSL_GUARDED_BY(mu_) = 0;

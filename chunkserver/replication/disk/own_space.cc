@@ -9,6 +9,8 @@ namespace {
 
 // A mount can accept so many small files before it hears that the disk is nearly full.
 constexpr uint64_t kInodesUnseen = 1000;
+// Mapped pages that may be admitted before the primaries hear that the reserve is used up.
+constexpr uint64_t kMappedUnseenBytes = 8u << 20;
 // A fold that has failed may never repay.
 constexpr Duration kLoanLifetime = std::chrono::minutes(1);
 // The file system needs a moment to free the space of a removed file.
@@ -27,6 +29,12 @@ uint64_t OwnSpace::available_bytes() {
 
 bool OwnSpace::near_full() {
   return Ask().near_full && !has_room_elsewhere_;
+}
+
+bool OwnSpace::has_mapped_reserve() {
+  const Room room = Ask();
+  return room.available_bytes > 0 ||
+         (!room.short_of_inodes && room.fold_bytes > kMaxFoldBytes + kMappedUnseenBytes);
 }
 
 bool OwnSpace::short_of_inodes() {

@@ -25,6 +25,8 @@ class OwnSpace {
   uint64_t available_bytes();
   // A fold gives room back, so it may take half of the reserve too.
   uint64_t fold_bytes() { return Ask().fold_bytes; }
+  // Mapped pages may use the reserve as long as a fold still fits.
+  bool has_mapped_reserve();
   // A fold takes this space out of kAdmittedUnseen, and not from the writers, until the chunk
   // `upper` is removed. Repay() returns whether there was such a loan.
   void Lend(ChunkId upper, uint64_t size_bytes);

@@ -94,11 +94,13 @@ bool PeerHealth::WasUnreachable(ServerId server) const {
   return found != peers_.end() && found->second.unreachable;
 }
 
-void PeerHealth::NoteSpace(ServerId server, uint64_t available_bytes, bool near_full) {
+void PeerHealth::NoteSpace(ServerId server, uint64_t available_bytes, bool near_full,
+                           bool has_mapped_reserve) {
   absl::MutexLock lock(&mu_);
   Peer& peer = peers_[server];
   peer.available_bytes = available_bytes;
   peer.near_full = near_full;
+  peer.has_mapped_reserve = has_mapped_reserve;
   peer.space_heard = clock_.Now();
 }
 
@@ -112,6 +114,12 @@ bool PeerHealth::IsNearFull(ServerId server) const {
   absl::MutexLock lock(&mu_);
   const auto found = peers_.find(server);
   return found != peers_.end() && found->second.near_full;
+}
+
+bool PeerHealth::HasMappedReserve(ServerId server) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = peers_.find(server);
+  return found != peers_.end() && found->second.has_mapped_reserve;
 }
 
 bool PeerHealth::IsSpaceRecent(ServerId server) const {

@@ -52,9 +52,11 @@ class PeerHealth {
   bool MayChain(ServerId server) const;
 
   // The server has said this of its own disk.
-  void NoteSpace(ServerId server, uint64_t available_bytes, bool near_full);
+  void NoteSpace(ServerId server, uint64_t available_bytes, bool near_full,
+                 bool has_mapped_reserve = false);
   bool IsFull(ServerId server) const;
   bool IsNearFull(ServerId server) const;
+  bool HasMappedReserve(ServerId server) const;
   // Returns whether the server has told its room within kAskSpaceEvery.
   bool IsSpaceRecent(ServerId server) const;
   // Returns whether the caller is to ask a full server for its room. That is so once a second.
@@ -67,6 +69,7 @@ class PeerHealth {
     bool unreachable = false;
     std::optional<uint64_t> available_bytes;
     bool near_full = false;
+    bool has_mapped_reserve = false;
     BootTime space_heard;
     BootTime space_asked;
     BootTime busy_until;

@@ -141,6 +141,7 @@ void ReplicaWritePath::Confirm(const ReplicateCall& call, const ChunkGate& gate)
   v1::ReplicateResponse response;
   response.set_available_bytes(parts_.disk.space().available_bytes());
   response.set_near_full(parts_.disk.space().near_full());
+  response.set_has_mapped_reserve(parts_.disk.space().has_mapped_reserve());
   if (v1::WriterLoad load = parts_.peer_health.writer_rates().OwnLoad(); load.mounts() > 0) {
     *response.mutable_writers() = std::move(load);
   }

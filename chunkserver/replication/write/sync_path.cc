@@ -288,6 +288,7 @@ v1::SyncChunksResponse SyncPath::DescribeDisk() const {
   v1::SyncChunksResponse response;
   response.set_available_bytes(parts_.disk.space().available_bytes());
   response.set_near_full(parts_.disk.space().near_full());
+  response.set_has_mapped_reserve(parts_.disk.space().has_mapped_reserve());
   response.set_fold_bytes(parts_.disk.space().fold_bytes());
   response.set_busy(parts_.disk.HasWrittenWithin(MemberFailures::kReportAfter));
   return response;

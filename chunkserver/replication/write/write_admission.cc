@@ -9,6 +9,8 @@ namespace cairn {
 namespace {
 
 constexpr Duration kAskDeadline = std::chrono::seconds(2);
+// SQLite's index of its log and LMDB's lock table fit, and no large file can use up the reserve.
+constexpr uint32_t kReservedBlocksOfFile = (1u << 20) / kBlockSize;
 
 // A full disk that has not warned the mounts is about to be passed by. They have buffered writes
 // without that warning, and must try them again instead of dropping them. They also wait for the
@@ -46,22 +48,36 @@ Status WriteAdmission::CheckSessionAndGroup(const Assignment& assignment,
 Status WriteAdmission::Admit(const Assignment& assignment, const v1::WriteChunkRequest& request,
                              BlockRange range, bool has_bases) {
   RETURN_IF_ERROR(CheckSessionAndGroup(assignment, request));
-  const Status room = CheckRoom(*assignment.row);
-  return room.ok() || TakesRoom(request, range, has_bases) ? room : OkStatus();
+  Status room = CheckRoom(*assignment.row);
+  if (room.ok() || request.fill() == v1::WriteChunkRequest::FILL_HOLE) return OkStatus();
+  const bool is_overwrite = IsOverwrite(request, range, has_bases);
+  if (is_overwrite && !parts_.disk.space().copies_on_write()) return OkStatus();
+  if (!request.is_mapped() || !(is_overwrite || has_bases)) return room;
+  const bool is_at_start = request.chunk().index() == 0 && range.end <= kReservedBlocksOfFile;
+  if (is_at_start && HasMappedReserve(*assignment.row)) return OkStatus();
+  return Status::Error(ErrorCode::kUnavailable, "mapped pages wait for space: {}", room.message());
 }
 
 // Members hold the same blocks, so what is present here has its room everywhere.
-bool WriteAdmission::TakesRoom(const v1::WriteChunkRequest& request, BlockRange range,
-                               bool has_bases) {
-  if (request.fill() == v1::WriteChunkRequest::FILL_HOLE) return false;
-  if (parts_.disk.space().copies_on_write()) return true;
+bool WriteAdmission::IsOverwrite(const v1::WriteChunkRequest& request, BlockRange range,
+                                 bool has_bases) {
   const Result<ChunkPresencePtr> presence = parts_.disk.store().LoadPresence(IdOf(request.chunk()));
-  if (!presence.has_value()) return true;
+  if (!presence.has_value()) return false;
   for (uint32_t block = range.first; block < range.end; ++block) {
     // Zeros above a base may be a hole.
-    if (!(*presence)->Has(block) || (has_bases && (*presence)->MayBeZeros(block))) return true;
+    if (!(*presence)->Has(block) || (has_bases && (*presence)->MayBeZeros(block))) return false;
   }
-  return false;
+  return true;
+}
+
+bool WriteAdmission::HasMappedReserve(const GroupRow& group) {
+  bool has_reserve = parts_.disk.space().has_mapped_reserve();
+  for (const ServerId server : group.Active(parts_.table.self())) {
+    if (!parts_.peer_health.IsFull(server)) continue;
+    if (parts_.peer_health.ShouldAskSpace(server)) AskSpace(server);
+    has_reserve = has_reserve && parts_.peer_health.HasMappedReserve(server);
+  }
+  return has_reserve;
 }
 
 Status WriteAdmission::CheckRoom(const GroupRow& group) {
@@ -89,7 +105,8 @@ void WriteAdmission::AskSpace(ServerId server) {
     const auto answer = parts_.peers.Call<v1::SyncChunksResponse>(
         server, v1::CHUNK_SYNC_REPLICA, v1::SyncChunksRequest(), Deadline::After(kAskDeadline));
     if (!answer.has_value()) return;
-    parts_.peer_health.NoteSpace(server, answer->available_bytes(), answer->near_full());
+    parts_.peer_health.NoteSpace(server, answer->available_bytes(), answer->near_full(),
+                                 answer->has_mapped_reserve());
   });
 }
 

@@ -15,7 +15,8 @@ class WriteAdmission {
 
   // kFenced, kNotPrimary, kBelowMinActive; kNoSpace: here or on a member; kUnavailable: a member
   // was full a while ago, and is asked again. A write that makes a hole or only overwrites takes
-  // no room, and passes full disks.
+  // no room, and passes full disks. Mapped pages that need space only because the old blocks are
+  // kept never get kNoSpace: they use a reserve, or wait.
   Status Admit(const Assignment& assignment, const v1::WriteChunkRequest& request, BlockRange range,
                bool has_bases);
   // Makes those of the checks that need no disk.
@@ -24,7 +25,8 @@ class WriteAdmission {
 
  private:
   Status CheckRoom(const GroupRow& group);
-  bool TakesRoom(const v1::WriteChunkRequest& request, BlockRange range, bool has_bases);
+  bool IsOverwrite(const v1::WriteChunkRequest& request, BlockRange range, bool has_bases);
+  bool HasMappedReserve(const GroupRow& group);
   void AskSpace(ServerId server);
 
   const ReplicationParts& parts_;

@@ -222,7 +222,8 @@ void WriteForwarder::OnConfirmed(const WriteInFlight& flight, ServerId server,
                                  const v1::ReplicateResponse& response) {
   // Another thread may answer the write as soon as it is confirmed, and that answer tells the room.
   parts_.peer_health.Answered(*flight.group, server);
-  parts_.peer_health.NoteSpace(server, response.available_bytes(), response.near_full());
+  parts_.peer_health.NoteSpace(server, response.available_bytes(), response.near_full(),
+                               response.has_mapped_reserve());
   parts_.peer_health.writer_rates().NotePeer(server, response.writers());
   const bool held_others_back =
       flight.write->IsRelayedTo(server) || !flight.write->ordered().is_bulk;

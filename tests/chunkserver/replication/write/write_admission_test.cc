@@ -1,4 +1,5 @@
 #include "chunkserver/replication/write/write_admission.h"
+#include "common/crc32c.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -110,6 +111,31 @@ TEST(RuleC7Admission, WritesStopWhileAMemberHasMoreRoomThanItsStoreKeepsForOrder
   cluster.store(kB).SetAvailable(kept + OwnSpace::kAdmittedUnseen);
   ASSERT_EQ(cluster.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kOk);
   EXPECT_EQ(WriteSecondBlock(cluster), ErrorCode::kNoSpace);
+}
+
+TEST_F(WriteAdmissionTest, MappedOverwritesOnFullCopyOnWriteDisksUseTheReserveAndThenWait) {
+  ServeByAll();
+  uint64_t sequence = 0;
+  const auto write = [&](uint32_t block, bool is_mapped) {
+    const std::string bytes = Block('x');
+    v1::WriteChunkRequest request;
+    *request.mutable_chunk() = cluster_.Address(kChunk);
+    request.set_offset(block * kBlockSize);
+    request.set_sequence(++sequence);
+    request.add_crcs(Crc32c(bytes.data(), bytes.size()));
+    request.set_is_mapped(is_mapped);
+    return cluster_.Call(kA, v1::CHUNK_WRITE, request, Payload::CopyOf(bytes))->code();
+  };
+  ASSERT_EQ(write(0, /*is_mapped=*/false), ErrorCode::kOk);
+  const uint64_t full = AdmissionReserve(*cluster_.store(kA).Space()) + OwnSpace::kAdmittedUnseen;
+  cluster_.store(kA).SetAvailable(full, /*copies_on_write=*/true);
+  ASSERT_TRUE(Eventually([&] { return write(0, /*is_mapped=*/false) == ErrorCode::kNoSpace; }));
+  EXPECT_EQ(write(0, /*is_mapped=*/true), ErrorCode::kOk);
+  EXPECT_EQ(write(1, /*is_mapped=*/true), ErrorCode::kNoSpace);
+  cluster_.store(kB).SetAvailable(kMaxFoldBytes);
+  EXPECT_TRUE(Eventually([&] { return write(0, /*is_mapped=*/true) == ErrorCode::kUnavailable; }));
+  cluster_.store(kB).SetAvailable(full);
+  EXPECT_TRUE(Eventually([&] { return write(0, /*is_mapped=*/true) == ErrorCode::kOk; }));
 }
 
 TEST(RuleC7Admission, AFullDiskThatWillBePassedByHasWritesTriedAgain) {
