@@ -17,6 +17,8 @@ constexpr size_t kMaxRecallsOfStep = 6;
 // A mount closes its idle files at a recall, and reports that with its next batch.
 constexpr Duration kClosePoll = std::chrono::milliseconds(100);
 constexpr int kMaxClosePolls = 20;
+// A mount that does not answer at all has lost its leases by then.
+constexpr Duration kLongestRecallOfStep = std::chrono::seconds(45);
 
 Status CheckTrashCanKeep(const ClusterSpace& cluster) {
   ASSIGN_OR_RETURN(const ClusterSpace::Space space, cluster.CurrentSpace());
@@ -67,11 +69,26 @@ void JobProposer::Propose(v1::Command command, const v1::TreeJobOrder& order, Pr
 
 void JobProposer::Recall(const AttemptPtr& attempt, std::vector<InodeId> inodes) {
   attempt->recalled.insert(inodes.begin(), inodes.end());
-  parts_.leases.BeginRemoval(SessionId(), std::move(inodes),
-                             [this, attempt](LeaseTable::Change change) {
-                               attempt->changes.push_back(std::move(change));
-                               TryAgain(attempt);
-                             });
+  const auto go = [this, attempt](LeaseTable::Change change) {
+    attempt->changes.push_back(std::move(change));
+    TryAgain(attempt);
+  };
+  LimitRecall(attempt, parts_.leases.BeginCancellableRemoval(std::move(inodes), go));
+}
+
+// A mount keeps its lease while it cannot store its writes, and the wait blocks the directory.
+void JobProposer::LimitRecall(const std::weak_ptr<Attempt>& waiting,
+                              const std::function<bool()>& cancel) {
+  parts_.loop.RunAfter(kLongestRecallOfStep, [this, waiting, cancel] {
+    const AttemptPtr attempt = waiting.lock();
+    if (attempt == nullptr || parts_.loop.IsStopped()) return;
+    if (parts_.leases.AwaitsBacklog()) return LimitRecall(waiting, cancel);
+    if (!cancel()) return;
+    attempt->changes.clear();
+    attempt->done(Fail(ErrorCode::kTextBusy,
+                       "a mount cannot store its writes to the target, because disks are full or "
+                       "servers are down: see 'cairn health', or use --to PATH"));
+  });
 }
 
 Status JobProposer::CheckAreClosed(const std::vector<InodeId>& databases) const {

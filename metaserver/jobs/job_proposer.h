@@ -2,6 +2,7 @@
 // A trial run on the leader finds those inodes.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -45,6 +46,7 @@ class JobProposer {
   using AttemptPtr = std::shared_ptr<Attempt>;
 
   void Recall(const AttemptPtr& attempt, std::vector<InodeId> inodes);
+  void LimitRecall(const std::weak_ptr<Attempt>& waiting, const std::function<bool()>& cancel);
   void TryAgain(const AttemptPtr& attempt);
   Status CheckAreClosed(const std::vector<InodeId>& databases) const;
   void Commit(const AttemptPtr& attempt, const std::vector<InodeId>& unlinked);

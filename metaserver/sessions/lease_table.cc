@@ -160,6 +160,36 @@ void LeaseTable::BeginRemoval(SessionId session, std::vector<InodeId> inodes,
   Begin({.session = session, .inodes = std::move(inodes), .removes = true, .go = std::move(go)});
 }
 
+std::function<bool()> LeaseTable::BeginCancellableRemoval(std::vector<InodeId> inodes,
+                                                          std::function<void(Change)> go) {
+  std::erase(inodes, InodeId(0));
+  const std::weak_ptr<Operation> waiting = Begin(
+      {.session = SessionId(), .inodes = std::move(inodes), .removes = true, .go = std::move(go)});
+  return [this, waiting] {
+    const OperationPointer operation = waiting.lock();
+    return operation != nullptr && Cancel(operation);
+  };
+}
+
+bool LeaseTable::Cancel(const OperationPointer& operation) {
+  Ready ready;
+  uint64_t reign = 0;
+  {
+    absl::MutexLock lock(&mu_);
+    if (std::erase(held_back_, operation) > 0) return true;
+    if (operation->begun >= operation->inodes.size()) return false;
+    const InodeId awaited = operation->inodes[operation->begun];
+    const auto found = objects_.find(awaited);
+    if (found == objects_.end() || std::erase(found->second.queue, operation) == 0) return false;
+    operation->inodes.resize(operation->begun);
+    reign = reign_;
+    Wake(awaited, ready);
+  }
+  Run(ready);
+  End(*operation, reign);
+  return true;
+}
+
 void LeaseTable::BeginCommit(SessionId session, InodeId inode, std::function<void(Change)> go) {
   Begin({.session = session, .inodes = {inode}, .flushes = true, .go = std::move(go)});
 }
@@ -173,7 +203,7 @@ void LeaseTable::BeginWriting(SessionId session, InodeId inode, bool flushes,
          .go = std::move(go)});
 }
 
-void LeaseTable::Begin(Operation begun) {
+LeaseTable::OperationPointer LeaseTable::Begin(Operation begun) {
   std::vector<InodeId>& inodes = begun.inodes;
   std::sort(inodes.begin(), inodes.end());
   inodes.erase(std::unique(inodes.begin(), inodes.end()), inodes.end());
@@ -182,12 +212,13 @@ void LeaseTable::Begin(Operation begun) {
   {
     absl::MutexLock lock(&mu_);
     if (StrangersMatterTo(operation->session)) {
-      held_back_.push_back(std::move(operation));
+      held_back_.push_back(operation);
     } else {
       Advance(operation, ready);
     }
   }
   Run(ready);
+  return operation;
 }
 
 void LeaseTable::Advance(const OperationPointer& operation, Ready& ready) {

@@ -67,6 +67,10 @@ class LeaseTable {
   // The same for a change that finds some of `inodes` by name. No other session's change of them
   // is under way meanwhile, so the names stand for what `go` sees.
   void BeginRemoval(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go);
+  // The same for session 0. Calling the result gives up the wait and frees the inodes, so that `go`
+  // never runs. It returns false, and does nothing, if the wait is already over.
+  std::function<bool()> BeginCancellableRemoval(std::vector<InodeId> inodes,
+                                                std::function<void(Change)> go);
   // As BeginChange, to bring out what `session` wrote. It goes ahead of whoever waits for the
   // session's lease, which is let go only when this is done (rule L4); of two that wait for each
   // other, the newer.
@@ -246,7 +250,8 @@ class LeaseTable {
   using Ready = std::vector<std::function<void()>>;
   static void Run(const Ready& ready);
 
-  void Begin(Operation begun);
+  OperationPointer Begin(Operation begun);
+  bool Cancel(const OperationPointer& operation);
   void End(const Operation& operation, uint64_t reign);
   // Goes on with an operation as far as it gets.
   void Advance(const OperationPointer& operation, Ready& ready) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

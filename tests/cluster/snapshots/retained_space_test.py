@@ -1,12 +1,12 @@
 """The space that snapshots, clones and the trash hold is counted, and comes back without cost."""
 
-import contextlib
 import json
 import os
 import random
 import re
 import sqlite3
 import subprocess
+import sys
 import threading
 
 from accounting.books_test import CAIRN, SMALL, USER, cairn
@@ -220,7 +220,7 @@ def a_write_right_after_a_removal_gets_the_space():
         write_at(c.mount / "new", 0, bytes(8 * MIB))
 
 
-def mapped_pages_under_a_snapshot_wait_for_space():
+def small_mapped_files_under_a_snapshot_use_the_reserve():
     """SQLite overwrites committed transactions if the mapped index of its log loses changes."""
     with cluster(**SMALL) as c:
         c.give_disks(200)
@@ -236,14 +236,32 @@ def mapped_pages_under_a_snapshot_wait_for_space():
                 database.executescript(inserts)
                 other.stdin.write(b"\n")
                 other.stdout.readline()
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                other.wait(5)
+            assert other.wait(30) == 0
             assert database.execute("select count(*) from t").fetchall() == [(40,)]
             (c.mount / "all").unlink()
-            assert other.wait(60) == 0
         database.executescript(inserts)
         database.close()
         assert run("sqlite3", c.mount / "db", "select count(*) from t").stdout == "60\n"
+
+
+def other_mapped_pages_wait_for_space_and_block_no_restore_forever():
+    store = ("import mmap, os, sys; m = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0); "
+             "m[-3:] = b'new'; print(flush=True); m.flush()")
+    with cluster(mounts=2, **SMALL) as c:
+        c.give_disks(200)
+        top, remote = (mount / "top" for mount in c.mounts)
+        top.mkdir()
+        write_at(top / "array", 0, b"x" * (4 * MIB))
+        snapshot("create", c.mount, "one")
+        run("dd", "if=/dev/zero", f"of={c.mounts[1]}/all", "bs=1M", "conv=fsync", check=False)
+        with subprocess.Popen([sys.executable, "-c", store, top / "array"],
+                              stdout=subprocess.PIPE) as writer:
+            writer.stdout.readline()
+            refused = cairn("snapshot", "restore", remote, "one", "--replace")
+            assert refused.returncode != 0 and "cannot store its writes" in refused.stderr, refused
+            (remote / "other").mkdir()
+            (c.mounts[1] / "all").unlink()
+        assert (remote / "array").read_bytes().endswith(b"xnew")
 
 
 def missed_snapshots_and_full_quotas_raise_events():
@@ -268,5 +286,6 @@ if __name__ == "__main__":
          a_dead_host_stops_only_the_trees_that_need_it,
          an_unaligned_hole_frees_space_on_a_full_disk,
          a_write_right_after_a_removal_gets_the_space,
-         mapped_pages_under_a_snapshot_wait_for_space,
+         small_mapped_files_under_a_snapshot_use_the_reserve,
+         other_mapped_pages_wait_for_space_and_block_no_restore_forever,
          missed_snapshots_and_full_quotas_raise_events)

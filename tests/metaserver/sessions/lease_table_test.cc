@@ -52,6 +52,23 @@ TEST_F(LeaseTableTest, NeedsFrequentTicksUntilTheLeasesOfAnEarlierTermHaveEnded)
   EXPECT_FALSE(table_.IsWaiting());
 }
 
+TEST_F(LeaseTableTest, ACancelledRemovalFreesItsInodesAndNeverRuns) {
+  int runs = 0;
+  const auto count = [&](const LeaseTable::Change&) { ++runs; };
+  const InodeId first = std::min(kThis, kThat);
+  table_.Grant(kA, std::max(kThis, kThat));
+  const auto cancel = table_.BeginCancellableRemoval({kThis, kThat}, count);
+  Change("chmod", kB, {first});
+  EXPECT_FALSE(Runs("chmod"));
+  EXPECT_TRUE(cancel());
+  EXPECT_TRUE(Runs("chmod"));
+  End("chmod");
+  Answer(kA);
+  EXPECT_EQ(runs, 0);
+  EXPECT_FALSE(table_.BeginCancellableRemoval({kThis, kThat}, count)());
+  EXPECT_EQ(runs, 1);
+}
+
 TEST_F(LeaseTableTest, AMountAloneIsNeverAsked) {
   EXPECT_EQ(table_.Grant(kA, kThis), v1::LEASE_READ);
   Change("chmod", kA, {kThis, kThat});
