@@ -30,7 +30,7 @@ MAY_INCLUDE = {
     "client": ["namespace", "permissions", "rpc", "common", "proto"],
     "fuse_client": ["client/file_system.h", "client/file_locks.h", "monitoring", "rpc", "common",
                     "proto"],
-    "cli": ["health", "rpc", "common", "proto"],
+    "cli": ["permissions/wider_access.h", "health", "rpc", "common", "proto"],
 }
 OUR_FOLDERS = {folder.split("/")[0] for folder in MAY_INCLUDE} | {"proto", "tests", "bench"}
 
@@ -84,6 +84,7 @@ COVERED_BY = {
     **dict.fromkeys(["cli/trash/undo_run.cc", "cli/trash/undo_scope.cc",
                      "cli/trash/journal_pairs.cc", "metaserver/trash/recreated_directories.cc"],
                     "tests/cluster/snapshots/undo_test.py"),
+    "cli/trash/removed_parents.cc": "tests/cluster/snapshots/repeated_undo_test.py",
     **dict.fromkeys(["cli/trash/deletions.cc", "cli/trash/undo_choice.cc"],
                     "tests/cli/trash/undo_plan_test.cc"),
     "cli/snapshots/schedule.cc": "tests/cluster/snapshots/snapshot_test.py",

@@ -39,6 +39,15 @@ std::string ReadAccessAcl(const std::filesystem::path& directory) {
   return acl.substr(0, size < 0 ? 0 : static_cast<size_t>(size));
 }
 
+v1::Attributes PermissionsOf(const struct stat& directory, const std::string& access_acl) {
+  v1::Attributes permissions;
+  permissions.set_mode(directory.st_mode);
+  permissions.set_uid(directory.st_uid);
+  permissions.set_gid(directory.st_gid);
+  permissions.set_access_acl(access_acl);
+  return permissions;
+}
+
 Status MakeDirectoryLike(const std::filesystem::path& model, const std::filesystem::path& path) {
   struct stat was{};
   if (::stat(model.c_str(), &was) != 0 || ::mkdir(path.c_str(), S_IRWXU) != 0)

@@ -19,6 +19,7 @@
 #include "common/hash.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
+#include "permissions/wider_access.h"
 
 namespace cairn {
 namespace {
@@ -133,6 +134,30 @@ Status MakeMissingParents(const PlaceInSnapshot& place, std::vector<std::filesys
   return OkStatus();
 }
 
+// Whoever changes the mode of a directory means to expose its files. `mkdir` says nothing of that.
+Status CheckParentsGuardAsBefore(const PlaceInSnapshot& place) {
+  for (std::filesystem::path below = place.rest; !below.empty(); below = below.parent_path()) {
+    const std::filesystem::path now = place.directory / below;
+    const std::filesystem::path then = place.directory / place.snapshot / below;
+    struct stat was{};
+    if (::lstat(then.c_str(), &was) != 0) return Status::FromErrno(errno, Printable(then.string()));
+    struct stat is = was;
+    const bool exists = below != place.rest && ::lstat(now.c_str(), &is) == 0;
+    if ((is.st_mode & kRightsOfOthers) == 0 && is.st_uid == was.st_uid) break;
+    if (!exists || !AdmitsMoreUsers(PermissionsOf(is, ReadAccessAcl(now)),
+                                    PermissionsOf(was, ReadAccessAcl(then)), ::geteuid()))
+      continue;
+    ASSIGN_OR_RETURN(const LocalFile live, FindLocalFile(now.string()));
+    ASSIGN_OR_RETURN(const LocalFile past, FindLocalFile(then.string()));
+    if (past.inode % kFirstInodeInSnapshots == live.inode) continue;
+    return Status::Error(ErrorCode::kPermission,
+                         "the new directory {} admits more users than the snapshot's (owner {}, "
+                         "mode {:o}, group {}): change its permissions, or use --to PATH",
+                         Printable(now.string()), was.st_uid, was.st_mode & ALLPERMS, was.st_gid);
+  }
+  return OkStatus();
+}
+
 // After such a failure of the command, its job may still succeed.
 bool MayStillSucceed(const Status& failure) {
   const ErrorCode code = failure.code();
@@ -239,7 +264,10 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
     return Fail(ErrorCode::kNotFound, "the snapshot {} of {} has no {}", Printable(options.name),
                 Printable(place.directory.string()), Printable(place.rest.string()));
   }
-  if (options.to && options.to->ends_with('/') && !S_ISDIR(source->mode)) {
+  if (std::error_code error;
+      options.to && !S_ISDIR(source->mode) &&
+      (options.to->ends_with('/') ||
+       (options.replace && std::filesystem::is_directory(*options.to, error)))) {
     return Fail(ErrorCode::kInvalidArgument,
                 "--to takes the new path of the file, not a directory");
   }
@@ -253,6 +281,7 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
     console.err << fmt::format("cairn: {} is a symbolic link: what it leads to is not restored\n",
                                Printable(options.path));
   }
+  if (!options.to) RETURN_IF_ERROR(CheckParentsGuardAsBefore(place));
   ASSIGN_OR_RETURN(const auto journals,
                    FindJournalsToRestore(request.shown_source(), request.shown_target()));
   ASSIGN_OR_RETURN(const MountCaller mount, OpenForRestore(options, place, request));

@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "common/database_files.h"
 #include "common/printable.h"
 
 namespace cairn {
@@ -17,7 +18,7 @@ std::optional<struct stat> StatRegularFile(const std::string& path) {
 
 bool HasSizeOfDatabase(const std::string& path) {
   const std::optional<struct stat> file = StatRegularFile(path);
-  return file && file->st_size % kMinPageBytes == 0;
+  return file && HasWholePages(file->st_size);
 }
 
 }  // namespace

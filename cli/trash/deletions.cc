@@ -56,7 +56,9 @@ bool TrashDeletion::IsRoutine() const {
 
 std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& items) {
   TrashItems sorted;
-  for (const v1::TrashItem& item : items) sorted.push_back(&item);
+  for (const v1::TrashItem& item : items) {
+    if (!item.is_restored()) sorted.push_back(&item);
+  }
   std::ranges::sort(sorted, {}, &v1::TrashItem::id);
 
   std::set<uint64_t> remove_repositories;  // As `git clean` may.
@@ -84,15 +86,8 @@ std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& item
   return deletions;
 }
 
-std::string_view DatabaseOfJournal(std::string_view path) {
-  for (const std::string_view suffix : kJournalSuffixes) {
-    if (path.ends_with(suffix)) return path.substr(0, path.size() - suffix.size());
-  }
-  return "";
-}
-
 bool MayBeDatabase(const v1::TrashItem& item) {
-  return S_ISREG(item.mode()) && item.size() > 0 && item.size() % kMinPageBytes == 0;
+  return S_ISREG(item.mode()) && item.size() > 0 && HasWholePages(item.size());
 }
 
 bool IsJournalOrLock(const v1::TrashItem* item) {

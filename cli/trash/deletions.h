@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cairn/v1/trash.pb.h"
-#include "cli/jobs/restored_journals.h"
+#include "common/database_files.h"
 
 namespace cairn {
 
@@ -31,11 +31,9 @@ struct TrashDeletion {
   bool IsRoutine() const;
 };
 
-// Returns the newest first. The result points into `items`.
+// Returns the newest first, without restored directories. The result points into `items`.
 std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& items);
 
-// Returns the path of the database if `path` is named like its journal, and otherwise "".
-std::string_view DatabaseOfJournal(std::string_view path);
 // Judges by the size, which is a multiple of the smallest page.
 bool MayBeDatabase(const v1::TrashItem& item);
 // The absence of such a file has a meaning, so reviving it does harm.

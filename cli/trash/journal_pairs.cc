@@ -70,7 +70,7 @@ bool HasForeignPartner(const std::string& target, const v1::TrashItem& item, boo
   const std::string database(DatabaseOfJournal(target));
   if (!database.empty()) {
     struct stat file{};
-    if (::stat(database.c_str(), &file) == 0 && file.st_size % kMinPageBytes != 0) return false;
+    if (::stat(database.c_str(), &file) == 0 && !HasWholePages(file.st_size)) return false;
     // A database that removes its own journal commits by that.
     return is_foreign(database, IsRemovedByCommand(item));
   }

@@ -190,9 +190,11 @@ ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool j
                            const Console& console) {
   const Status unclear = Status::Error(
       ErrorCode::kInvalidArgument,
-      "{}: it is unclear which deletion to undo, so nothing was restored. Choose with --id ID[,ID] "
+      "{}: {}it is unclear which deletion to undo, so nothing was restored. Choose with --id "
+      "ID[,ID] "
       "or --since TIME, and check with --dry-run. Files whose names are taken need --to PATH",
-      Printable(path));
+      Printable(path),
+      undo.scope->tree().WasTopRestored() ? "it has been restored before, and " : "");
   PrintFailure(unclear, ExitCode::kRefused, json, console);
   PrintDeletions(*undo.scope, undo.choice.others, "  ", console.err);
   return ExitCode::kRefused;

@@ -1,6 +1,7 @@
 // `cairn trash ls`, `empty` and `set` (docs/operations/trash.md).
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -71,6 +72,7 @@ Result<ExitCode> ListTrash(const TrashOptions& options, const std::string& name,
     items.insert(items.end(), page.items().begin(), page.items().end());
     if (page.cursor().empty()) last = page;
   }));
+  std::erase_if(items, std::mem_fn(&v1::TrashItem::is_restored));
   if (items.empty() && !name.empty()) return Fail(ErrorCode::kNotFound, "no such entry");
   if (options.json) {
     PrintTrashJson(items, options, console);
@@ -172,7 +174,7 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
   };
   CLI::App& list = add("ls", "List the deletions in a directory, or of a file", RunTrashLs);
   AddTrashRestoreVerb(group, chosen);
-  CLI::App& empty = add("empty", "Remove for good what the trash has of a tree", RunTrashEmpty);
+  CLI::App& empty = add("empty", "Remove for good what the trash has of a path", RunTrashEmpty);
   CLI::App& set = add("set", "Say for how long removals from a tree are kept", RunTrashSet);
   for (CLI::App* verb : {&list, &empty}) {
     verb->add_option("directory", options->directory, "It lies below a mount, or did so")

@@ -44,7 +44,10 @@ class UndoChooser {
   Result<UndoChoice> Choose() {
     if (!criteria_.deletions.empty()) return ChooseNamed();
     const v1::TrashItem* top = nullptr;
-    if (criteria_.entry != 0 || (!tree_.is_live_directory && tree_.named_depth == 0)) {
+    const bool is_gone = !tree_.is_live_directory && tree_.named_depth == 0;
+    if (criteria_.entry == 0 && is_gone && tree_.WasTopRestored()) {
+      if (!criteria_.since_ms && !tree_.HasTargetDirectory("")) return UndoChoice{{}, deletions_};
+    } else if (criteria_.entry != 0 || is_gone) {
       top = FindTop();
       if (top == nullptr) return UndoChoice();
       if (!top->may_restore()) {
@@ -274,6 +277,12 @@ class UndoChooser {
     return choice;
   }
 
+  // A repeated command must not add the files of an older directory to the restored one.
+  bool WouldMixDirectories(const TrashDeletion& deletion) const {
+    return tree_.is_in_place &&
+           std::ranges::any_of(deletion.items, &v1::TrashItem::is_taken_by_restored);
+  }
+
   // The newest deletion may be a running job's, so age decides nothing.
   UndoChoice ChooseOnlyCandidate() const {
     std::vector<TrashDeletion> candidates = deletions_;
@@ -283,7 +292,8 @@ class UndoChooser {
     const bool are_routine = std::ranges::all_of(candidates, &TrashDeletion::IsRoutine);
     if (!are_routine) std::erase_if(candidates, std::mem_fn(&TrashDeletion::IsRoutine));
     std::vector<TrashDeletion> inside = FindDeletionsInside(candidates);
-    if (candidates.size() == 1 && !(are_routine && HasJournalOrLock(candidates.front()))) {
+    if (candidates.size() == 1 && !(are_routine && HasJournalOrLock(candidates.front())) &&
+        !WouldMixDirectories(candidates.front())) {
       return ChooseUnlessUnclear(candidates.front(), std::move(inside));
     }
     if (are_routine && !candidates.empty()) {  // The user may want files whose names are taken.

@@ -7,9 +7,11 @@
 #include <string_view>
 #include <utility>
 
+#include "cli/jobs/directory_copy.h"
 #include "cli/output/output.h"
 #include "cli/trash/journal_pairs.h"
 #include "common/printable.h"
+#include "permissions/wider_access.h"
 
 namespace cairn {
 namespace {
@@ -29,17 +31,17 @@ constexpr char kIsOfEarlierDirectory[] =
 
 // A directory that was created again must not expose the files of the removed one.
 bool MayMergeInto(const struct stat& existing, const v1::TrashItem& item, const TrashTree& tree) {
-  constexpr mode_t kReadAndSearch = S_IRGRP | S_IXGRP | S_IROTH | S_IXOTH;
-  const mode_t others = existing.st_mode & kReadAndSearch;
   // A user cannot give a new directory to its former owner.
   const bool owner_fits =
       existing.st_uid == item.uid() || (existing.st_uid != 0 && existing.st_uid == ::geteuid());
-  if (!S_ISDIR(existing.st_mode) || !S_ISDIR(item.mode()) || !owner_fits ||
-      (others & ~item.mode()) != 0)
-    return false;
-  const bool was_public = (~item.mode() & kReadAndSearch) == 0 && item.access_acl().empty();
-  return others == 0 || was_public || !item.has_gid() ||
-         (existing.st_gid == item.gid() && tree.acl_of_target(item.path()) == item.access_acl());
+  if (!S_ISDIR(existing.st_mode) || !S_ISDIR(item.mode()) || !owner_fits) return false;
+  v1::Attributes before;
+  before.set_mode(item.mode());
+  before.set_uid(item.uid());
+  before.set_gid(item.gid());
+  before.set_access_acl(item.access_acl());
+  return !AdmitsMoreUsers(PermissionsOf(existing, tree.acl_of_target(item.path())), before,
+                          ::geteuid());
 }
 
 // The entry of a file that was open, or has other names, outlasts its restore.
@@ -91,7 +93,10 @@ class UndoPlanner {
  public:
   UndoPlanner(const TrashTree& tree, const UndoCriteria& criteria)
       : tree_(tree), criteria_(criteria) {
-    for (const v1::TrashItem& item : tree.items) children_[item.directory()].push_back(&item);
+    for (const v1::TrashItem& item : tree.items) {
+      children_[item.directory()].push_back(&item);
+      if (item.is_restored()) restored_.insert(item.inode());
+    }
   }
 
   Result<UndoPlan> Plan(const std::vector<TrashDeletion>& chosen) {
@@ -184,9 +189,14 @@ class UndoPlanner {
     if (!item.may_restore()) {
       return LeaveOut(item, "only root, its owner and its remover may restore it");
     }
-    if (tree_.is_in_place && !tree_.IsNamed(item) &&
+    if (tree_.is_in_place && !tree_.IsNamed(item) && !restored_.contains(item.directory()) &&
         !tree_.HasTargetDirectory(ParentInTrashTree(item.path()))) {
       return LeaveOut(item, "another deletion has removed its directory");
+    }
+    if (item.is_outdated() && criteria_.entry == 0 && criteria_.deletions.empty()) {
+      return LeaveOut(
+          item, fmt::format("its last version is not in the trash: --id {} restores an older one",
+                            item.id()));
     }
     if (S_ISREG(item.mode()) && tree_.has_foreign_partner(item) && !CompletesDatabase(item)) {
       return LeaveOut(item, kMeetsForeignJournal);
@@ -222,7 +232,11 @@ class UndoPlanner {
     if (tree_.is_in_place && tree_.IsNamed(item) && criteria_.entry == 0 &&
         item.deletion().kind() == v1::Deletion::REPLACED) {
       plan_.notes[item.path()] =
-          "this is not its last version, which was renamed or removed with the trash off";
+          "another file replaced this version, and has since been renamed or removed";
+    }
+    if (item.is_open() && !tree_.written.contains(item.id())) {
+      plan_.notes[item.path()] =
+          "a program still has the removed file open, and must reopen it to use the restored one";
     }
     if (item.had_trash_off()) {
       plan_.missing[item.path()] =
@@ -245,7 +259,8 @@ class UndoPlanner {
     for (const v1::TrashItem& item : tree_.items) {
       const auto placed = placed_.find(item.path());
       const bool is_by_user = IsRemovedByCommand(item) || item.deletion().program() == "mv";
-      if (placed == placed_.end() || !is_by_user || item.is_purged()) continue;
+      if (placed == placed_.end() || !is_by_user || item.is_purged() || item.is_restored())
+        continue;
       const v1::TrashItem& restored = *placed->second.item;
       const bool differs =
           S_ISDIR(item.mode())
@@ -279,7 +294,7 @@ class UndoPlanner {
     std::map<std::string_view, uint64_t> found;
     for (const v1::TrashItem* item : children_[directory.inode()]) {
       if (item->remover() != directory.remover() || item->removed_ms() < directory.began_ms() ||
-          item->deletion().id() != directory.deletion().id()) {
+          item->deletion().id() != directory.deletion().id() || item->is_restored()) {
         continue;
       }
       found[item->path()] = std::max(found[item->path()], 1 + item->names_inside());
@@ -361,6 +376,7 @@ class UndoPlanner {
   const TrashTree& tree_;
   const UndoCriteria& criteria_;
   std::map<uint64_t, TrashItems> children_;  // By directory.
+  std::set<uint64_t> restored_;              // Directories.
   ItemsByPath wanted_;
   std::map<std::string_view, Placed> placed_;
   std::set<std::string_view> left_out_;  // Directories.

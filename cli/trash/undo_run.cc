@@ -6,6 +6,7 @@
 #include "cli/files/change_text.h"
 #include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_text.h"
+#include "cli/trash/removed_parents.h"
 #include "cli/trash/trash_text.h"
 #include "common/hash.h"
 #include "common/printable.h"
@@ -81,6 +82,12 @@ Status UndoRun::RunStep(const UndoScope& scope, const UndoStep& step, bool waits
   v1::RestoreTrashRequest request = step.request;
   if (!scope.tree().is_in_place && (request.is_merge() || !step.path.empty())) {
     RETURN_IF_ERROR(MakeTargetDirectories(scope, ParentInTrashTree(step.items.front()->path())));
+  }
+  const v1::TrashItem& first = *step.items.front();
+  if (scope.tree().is_in_place && scope.tree().supports_filters &&
+      first.is_in_removed_directory()) {
+    const std::filesystem::path target = ShownPath(scope.TargetOf(first.path()));
+    RETURN_IF_ERROR(RestoreRemovedParents(target.parent_path(), first.directory(), console_));
   }
   request.set_nonce(RandomBits());
   request.set_follows_merge(has_merged_);

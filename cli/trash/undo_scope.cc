@@ -9,7 +9,6 @@
 
 #include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_wait.h"
-#include "cli/trash/deletions.h"
 #include "cli/trash/journal_pairs.h"
 #include "cli/trash/trash_pages.h"
 #include "common/backoff.h"
@@ -116,22 +115,28 @@ Status UndoScope::LoadItems(const MountCaller& mount) {
     request.set_depth(v1::ListTrashRequest::TREE);
     RETURN_IF_ERROR(FetchTrashPages(mount, request, add));
   }
+  ASSIGN_OR_RETURN(const bool has_waited, AwaitWriters(mount, request));
+  if (!has_waited) return OkStatus();
+  tree_.items.clear();  // Their sizes may have changed, and their last writes may have been lost.
+  tree_.gaps.clear();
+  return FetchTrashPages(mount, request, add);
+}
+
+// A mount stores a closed file in the background. The wait goes on while it makes progress.
+Result<bool> UndoScope::AwaitWriters(const MountCaller& mount, v1::ListTrashRequest request) {
   request.set_only_written(true);
-  // A mount reports a close a moment late, and a database is left out as a whole.
-  const Deadline patience = Deadline::After(kLongestCloseDelay);
+  Deadline patience = Deadline::After(kLongestCloseDelay);
   Backoff backoff;
-  bool has_database = false;
-  do {
-    has_database = false;
+  size_t fewest = SIZE_MAX;
+  for (bool has_waited = false;; has_waited = true) {
     tree_.written.clear();
     RETURN_IF_ERROR(FetchTrashPages(mount, request, [&](const v1::ListTrashResponse& page) {
-      for (const v1::TrashItem& item : page.items()) {
-        tree_.written.insert(item.id());
-        has_database |= MayBeDatabase(item) || !DatabaseOfJournal(item.path()).empty();
-      }
+      for (const v1::TrashItem& item : page.items()) tree_.written.insert(item.id());
     }));
-  } while (has_database && backoff.Sleep(patience));
-  return OkStatus();
+    if (tree_.written.size() < fewest) patience = Deadline::After(kLongestCloseDelay);
+    fewest = std::min(fewest, tree_.written.size());
+    if (fewest == 0 || !backoff.Sleep(patience)) return has_waited;
+  }
 }
 
 void UndoScope::KeepMatches(const std::string& pattern) {

@@ -35,6 +35,8 @@ class UndoScope {
  private:
   Status Load(const std::string& path, const std::optional<std::string>& to);
   Status LoadItems(const MountCaller& mount);
+  // Fills `written` of the tree, and returns whether it has waited.
+  Result<bool> AwaitWriters(const MountCaller& mount, v1::ListTrashRequest request);
   void KeepMatches(const std::string& pattern);
   std::optional<struct stat> StatTarget(const std::string& path);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "common/database_files.h"
 #include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/snapshots/past_view.h"
@@ -14,9 +15,6 @@
 
 namespace cairn {
 namespace {
-
-// Of SQLite and DuckDB. SQLite does not reopen its own WAL by its path.
-constexpr std::string_view kHotJournalSuffixes[] = {"-journal", ".wal"};
 
 InodeId ChildOrNone(const ReadView& view, InodeId directory, std::string_view name) {
   return InodeId(LoadEntry(view, directory, name).value_or(v1::DentryRecord()).inode());
@@ -33,11 +31,8 @@ bool HasJournalInSnapshot(const ReadView& view, InodeId source) {
   });
 }
 
-// DuckDB locks its whole file, and LevelDB and RocksDB their file LOCK. They create their logs by
-// path at any time, so those would appear among the restored files.
+// Such databases create their logs by path at any time, so those would appear among restored files.
 Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId target) {
-  constexpr uint64_t kDuckHeaderBytes = 12288;
-  constexpr uint64_t kMinDuckBlockBytes = 16384;
   const auto is_whole = [](const v1::LockEntry& lock) {
     return !lock.flock() && lock.exclusive() && lock.first() == 0 && lock.last() >= INT64_MAX;
   };
@@ -51,8 +46,7 @@ Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId t
   std::erase_if(locked, [&](InodeId id) {
     const auto file = LoadRegularFile(view, id);
     const bool is_database = file && file->attributes().links() > 0 &&
-                             (file->name() == "LOCK" ||
-                              file->attributes().size() % kMinDuckBlockBytes == kDuckHeaderBytes);
+                             IsLockedByRunningDatabase(file->name(), file->attributes().size());
     return !is_database || (id != target && !LiesInTree(view, id, target).value_or(false));
   });
   return locked;

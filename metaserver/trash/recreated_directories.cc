@@ -5,21 +5,9 @@
 #include "common/printable.h"
 #include "metaserver/trash/trash_rows.h"
 #include "namespace/rows/rows.h"
+#include "permissions/wider_access.h"
 
 namespace cairn {
-namespace {
-
-constexpr uint32_t kRightsOfOthers = S_IRGRP | S_IXGRP | S_IROTH | S_IXOTH;
-
-bool AdmitsMoreUsers(const v1::Attributes& now, const v1::Attributes& before, uint32_t caller) {
-  if ((~before.mode() & kRightsOfOthers) == 0 && before.access_acl().empty()) return false;
-  if (now.uid() != before.uid() && now.uid() != 0 && now.uid() != caller) return true;
-  const uint32_t rights = now.mode() & kRightsOfOthers;
-  return rights != 0 && ((rights & ~before.mode()) != 0 || now.gid() != before.gid() ||
-                         now.access_acl() != before.access_acl());
-}
-
-}  // namespace
 
 Status CheckIsGuardedAsBefore(const ReadView& view, InodeId removed, InodeId live,
                               uint32_t caller) {

@@ -90,8 +90,16 @@ void RecordDiscard(InodeId directory, const v1::TrashedName& name, const v1::Tra
     return other.id() > entry.id() && IsRemoval(other) &&
            other.deletion().id() == entry.deletion().id();
   };
-  if (!IsRemoval(entry) || std::ranges::any_of(name.entries(), supersedes)) return;
+  if (!IsRemoval(entry) || entry.is_restored() || std::ranges::any_of(name.entries(), supersedes))
+    return;
   AddDeletionGap(directory, entry, /*had_trash_off=*/false, txn);
+}
+
+// Returns whether the row has changed.
+bool MarkOutdated(v1::TrashedName& name) {
+  if (name.entries().empty() || name.entries().rbegin()->is_outdated()) return false;
+  name.mutable_entries()->rbegin()->set_is_outdated(true);
+  return true;
 }
 
 bool IsOfBurst(const v1::TrashEntry& entry, const v1::TrashedDirectory::Burst& burst) {
@@ -207,7 +215,12 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
   txn.PutBytes(std::move(directory_key), *cache.value);
 }
 
-void RecordUnkeptRemoval(InodeId directory, const v1::TrashEntry& entry, MetadataTransaction& txn) {
+void RecordUnkeptRemoval(InodeId directory, std::string_view name, const v1::TrashEntry& entry,
+                         MetadataTransaction& txn) {
+  if (FindTrashedDirectory(txn, directory)) {
+    v1::TrashedName row = FindTrashedName(txn, directory, name);
+    if (MarkOutdated(row)) txn.Put(TrashedNameKey(directory, name), row);
+  }
   if (!IsRemoval(entry)) return;
   const std::string key = TrashedDeletionKey(entry);
   if (!FindTrashedDeletion(txn, key)) {
@@ -228,7 +241,10 @@ void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, Entr
   if (entry == entries.end()) return;
   ReleaseTrashEntry(*entry, txn);
   if (fate == EntryFate::kDiscarded) RecordDiscard(directory, row, *entry, txn);
+  const bool loses_newest =
+      fate == EntryFate::kDiscarded && entry + 1 == entries.end() && !entry->is_restored();
   entries.erase(entry);
+  if (loses_newest && RecordsDeletions(txn.state())) MarkOutdated(row);
   std::string key = TrashedNameKey(directory, name);
   entries.empty() ? txn.Erase(std::move(key)) : txn.Put(std::move(key), row);
 
@@ -240,11 +256,15 @@ void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, Entr
 
 void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id, EntryFate fate,
                     MetadataTransaction& txn) {
-  const v1::TrashedName row = FindTrashedName(txn, directory, name);
-  const auto entry = std::ranges::find(row.entries(), id, &v1::TrashEntry::id);
-  if (entry == row.entries().end()) return;
-  if (S_ISDIR(entry->mode()) && FindTrashedDirectory(txn, InodeId(entry->inode()))) return;
-  EraseTrashEntry(directory, name, id, fate, txn);
+  v1::TrashedName row = FindTrashedName(txn, directory, name);
+  const auto entry = std::ranges::find(*row.mutable_entries(), id, &v1::TrashEntry::id);
+  if (entry == row.mutable_entries()->end()) return;
+  if (!S_ISDIR(entry->mode()) || !FindTrashedDirectory(txn, InodeId(entry->inode()))) {
+    return EraseTrashEntry(directory, name, id, fate, txn);
+  }
+  if (fate != EntryFate::kRestored || !RecordsDeletions(txn.state())) return;
+  entry->set_is_restored(true);
+  txn.Put(TrashedNameKey(directory, name), row);
 }
 
 void PurgeFileOfEntry(InodeId directory, std::string_view name, uint64_t id,

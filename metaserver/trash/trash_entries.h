@@ -42,14 +42,15 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
                    const WallTime& directory_modified, TrashedDirectoryCache& cache,
                    MetadataTransaction& txn);
 // Records a removal that gets no entry, because the same deletion may have entries elsewhere.
-void RecordUnkeptRemoval(InodeId directory, const v1::TrashEntry& entry, MetadataTransaction& txn);
+void RecordUnkeptRemoval(InodeId directory, std::string_view name, const v1::TrashEntry& entry,
+                         MetadataTransaction& txn);
 
 enum class EntryFate { kRestored, kDiscarded };
 
 // Does nothing if there is no such entry. Those inside a directory follow in later purges.
 void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, EntryFate fate,
                      MetadataTransaction& txn);
-// The same, but the entry of a directory stays while there are any inside it.
+// The same, but the entry of a directory stays while there are any inside it, marked if restored.
 void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id, EntryFate fate,
                     MetadataTransaction& txn);
 // Releases the file of a large entry, and keeps the entry as a record of that until it is due.

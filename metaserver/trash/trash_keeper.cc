@@ -146,7 +146,7 @@ bool TrashKeeper::GoesByItself(const NameChange& name) const {
 
 void TrashKeeper::NoteUnkept(const v1::InodeRecord& stored, const NameChange& name) {
   if (!RecordsDeletions(txn_.state()) || GoesByItself(name)) return;
-  RecordUnkeptRemoval(name.directory, NewEntry(stored, 0), txn_);
+  RecordUnkeptRemoval(name.directory, name.name, NewEntry(stored, 0), txn_);
 }
 
 // The time is the leader's, also for a change that a mount has queued.

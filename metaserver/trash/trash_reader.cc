@@ -31,6 +31,12 @@ std::string TrashCursor(InodeId directory, std::string_view from) {
   return schema::NumberValue(directory.value).append(from);
 }
 
+bool IsRestoredFromOther(const ReadView& view, InodeId live, InodeId removed) {
+  const Result<v1::InodeRecord> directory = LoadDirectory(view, live);
+  return directory && !directory->former_inodes().empty() &&
+         std::ranges::count(directory->former_inodes(), removed.value) == 0;
+}
+
 }  // namespace
 
 std::pair<std::string_view, std::string_view> SplitOffLastName(std::string_view path) {
@@ -104,6 +110,19 @@ Result<TrashReader::Directory> TrashReader::FindTops(std::string_view path, bool
     tops_.insert(each.inode);
   }
   return top;
+}
+
+Result<TrashReader::Scope> TrashReader::FindTreeOrFile(std::string_view path) {
+  const Result<Directory> tree = FindTops(path, /*with_former=*/true);
+  if (tree) return Scope{v1::ListTrashRequest::TREE, ""};
+  const auto [above, name] = SplitOffLastName(path);
+  if (tree.error().code() != ErrorCode::kNotFound || !FindTops(above, /*with_former=*/true))
+    return Fail(tree.error());
+  for (const InodeId directory : tops_) {
+    if (!FindTrashedName(view_, directory, name).entries().empty())
+      return Scope{v1::ListTrashRequest::DIRECTORY, name};
+  }
+  return Fail(tree.error());
 }
 
 // It climbs to a directory that is known, so it finds only what lies below the top.
@@ -253,7 +272,11 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
   item.set_removed_ms(entry.removed_ms());
   item.set_began_ms(entry.began_ms());
   item.set_may_restore(MayRestore(entry, caller_));
-  item.set_is_taken(place.is_live && FindEntry(view_, directory, name).value_or(std::nullopt));
+  const std::optional<v1::DentryRecord> taken =
+      place.is_live ? FindEntry(view_, directory, name).value_or(std::nullopt) : std::nullopt;
+  item.set_is_taken(taken.has_value());
+  item.set_is_restored(entry.is_restored());
+  item.set_is_outdated(entry.is_outdated());
   if (entry.has_deletion()) *item.mutable_deletion() = entry.deletion();
   item.set_is_purged(entry.is_purged());
   item.set_inode(entry.inode());
@@ -264,8 +287,13 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
 
   const InodeId inode(entry.inode());
   v1::InodeRecord record = FindTrashedInode(view_, inode).value_or(v1::TrashedInode()).inode();
-  if (!record.has_attributes()) record = LoadInode(view_, inode).value_or(v1::InodeRecord());
+  if (!record.has_attributes()) {
+    record = LoadInode(view_, inode).value_or(v1::InodeRecord());
+    item.set_is_open(record.has_attributes() && record.attributes().links() == 0);
+  }
   if (S_ISDIR(entry.mode())) {
+    item.set_is_taken_by_restored(taken &&
+                                  IsRestoredFromOther(view_, InodeId(taken->inode()), inode));
     item.set_had_trash_off(record.has_trash_seconds() && record.trash_seconds() == 0);
     item.set_gid(record.attributes().gid());
     item.set_access_acl(record.attributes().access_acl());
@@ -313,7 +341,7 @@ Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& requ
 Result<v1::EmptyTrashResponse> TrashReader::PlanEmptying(const v1::EmptyTrashRequest& request,
                                                          const v1::Time& now,
                                                          v1::TrashCommand::Erase& erase) {
-  RETURN_IF_ERROR(FindTops(request.below(), /*with_former=*/true));
+  ASSIGN_OR_RETURN(const Scope scope, FindTreeOrFile(request.below()));
   const uint64_t now_ms = MillisecondsAfter(now);
   v1::EmptyTrashResponse response;
   const auto add = [&](InodeId directory, const Place&, const NameInTrash& name) {
@@ -331,8 +359,7 @@ Result<v1::EmptyTrashResponse> TrashReader::PlanEmptying(const v1::EmptyTrashReq
       going.set_id(entry.id());
     }
   };
-  ASSIGN_OR_RETURN(*response.mutable_cursor(),
-                   Walk({v1::ListTrashRequest::TREE, ""}, request.cursor(), add));
+  ASSIGN_OR_RETURN(*response.mutable_cursor(), Walk(scope, request.cursor(), add));
   return response;
 }
 

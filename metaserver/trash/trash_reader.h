@@ -65,6 +65,7 @@ class TrashReader {
 
   // Returns the first of the tops.
   Result<Directory> FindTops(std::string_view path, bool with_former);
+  Result<Scope> FindTreeOrFile(std::string_view path);
   Status AddDirectories(const Directory& parent, std::string_view name,
                         std::vector<Directory>& found) const;
   const Place* FindPlace(InodeId directory);

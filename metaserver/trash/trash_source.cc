@@ -274,12 +274,12 @@ Result<bool> TrashSource::AfterAppearing(std::string& cursor, MetadataTransactio
     ASSIGN_OR_RETURN(const bool goes_on, EraseSome(at, left, txn));
     if (goes_on) continue;
     const std::optional<v1::TrashedInode> kept = FindTrashedInode(txn, at.directory);
-    if (!kept || (at.directory == top && is_merge())) return true;
+    if (!kept || (at.directory == top && is_merge() && !order_.relinks())) return true;
     const InodeId parent(kept->inode().parent());
     const std::string& name = kept->inode().name();
     const v1::TrashedName row = FindTrashedName(txn, parent, name);
     const auto entry = std::ranges::find(row.entries(), at.directory.value, &v1::TrashEntry::inode);
-    if (entry != row.entries().end())
+    if (entry != row.entries().end() && PassesFilter(selection_.filter(), *entry))
       EraseTrashLeaf(parent, name, entry->id(), EntryFate::kRestored, txn);
     if (at.directory == top) return true;
     at = {parent, AfterTrashedName(name)};

@@ -216,6 +216,7 @@ cairn_cluster_test(trash_speed nightly ALONE SCRIPT trash CASES
   removing_costs_no_more_and_the_purge_outruns_it)
 cairn_cluster_test(trash full 3 SCALES)
 cairn_cluster_test(undo ci 2)
+cairn_cluster_test(repeated_undo ci 2)
 cairn_cluster_test(restore_in_place_large full 2 SCRIPT restore_in_place CASES
   a_directory_of_many_entries_is_replaced_in_parts)
 cairn_cluster_test(restore_in_place ci 2)

@@ -94,7 +94,8 @@ def a_removed_tree_comes_back_and_the_manual_is_true():
         run("rm", "-rf", top)
         assert listed(top.parent) == sorted(os.path.normpath(f"vision/{name}") for name in before)
         assert json.loads(cairn("du", "-s", "--json", c.mount).stdout)["files"] == "0"
-        assert_fails(cairn("trash", "restore", top / "small"), 3, "was removed too")
+        assert_fails(cairn("trash", "restore", top / "small", "--to", top / "other"), 3,
+                     "was removed too")
         trash("restore", top)
         assert_equal_trees(describe(top), before)
         assert_fails(cairn("trash", "restore", top / "never"), 3, "the trash has no never")

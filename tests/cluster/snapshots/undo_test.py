@@ -288,7 +288,7 @@ def saving_over_a_name_does_not_hide_its_deletion():
         shell("rm junk; rm conf; touch conf", top)
         assert re.search("not undoing .*conf", trash("restore", top).stderr)
         shell("sed -i s/e/E/ edited; mv edited moved; rm junk; mv x y", top)
-        assert "not its last version" in trash("restore", top / "edited").stderr
+        assert "replaced this version" in trash("restore", top / "edited").stderr
         assert "'**'" in cairn("trash", "restore", top / "**/junk").stderr
         assert "other/y" in cairn("trash", "restore", top, "--since", "1h").stderr
 

@@ -1,0 +1,34 @@
+// Recognizes the files of SQLite, DuckDB, LevelDB and RocksDB by their names and sizes. A database
+// applies whatever journal it finds, so a restore must keep the two together.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace cairn {
+
+inline constexpr std::string_view kJournalSuffixes[] = {"-journal", "-wal", "-shm", ".wal"};
+// A running program looks for these by path. SQLite does not reopen its own WAL.
+inline constexpr std::string_view kHotJournalSuffixes[] = {"-journal", ".wal"};
+
+// Returns the path of the database if `path` is named like its journal, and otherwise "".
+constexpr std::string_view DatabaseOfJournal(std::string_view path) {
+  for (const std::string_view suffix : kJournalSuffixes) {
+    if (path.ends_with(suffix)) return path.substr(0, path.size() - suffix.size());
+  }
+  return "";
+}
+
+constexpr bool HasWholePages(auto size_bytes) {
+  constexpr int kMinPageBytes = 512;
+  return size_bytes % kMinPageBytes == 0;
+}
+
+// DuckDB locks its whole file while it runs, and LevelDB and RocksDB their file LOCK.
+constexpr bool IsLockedByRunningDatabase(std::string_view name, uint64_t size_bytes) {
+  constexpr uint64_t kDuckHeaderBytes = 12288;
+  constexpr uint64_t kMinDuckBlockBytes = 16384;
+  return name == "LOCK" || size_bytes % kMinDuckBlockBytes == kDuckHeaderBytes;
+}
+
+}  // namespace cairn
