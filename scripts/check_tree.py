@@ -84,6 +84,7 @@ COVERED_BY = {
     **dict.fromkeys(["cli/trash/undo_run.cc", "cli/trash/undo_scope.cc",
                      "cli/trash/journal_pairs.cc", "metaserver/trash/recreated_directories.cc"],
                     "tests/cluster/snapshots/undo_test.py"),
+    "metaserver/trash/queued_removals.cc": "tests/cluster/snapshots/undo_test.py",
     "cli/trash/removed_parents.cc": "tests/cluster/snapshots/repeated_undo_test.py",
     **dict.fromkeys(["cli/trash/deletions.cc", "cli/trash/undo_choice.cc"],
                     "tests/cli/trash/undo_plan_test.cc"),

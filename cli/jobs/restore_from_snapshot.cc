@@ -240,6 +240,18 @@ Result<ExitCode> RestoreWithJournals(const MountCaller& mount, const v1::CloneRe
   return code;
 }
 
+void WarnOfLinks(const LocalFile& source, const std::string& target, const Console& console) {
+  if (S_ISLNK(source.mode)) {
+    console.err << fmt::format("cairn: {} is a symbolic link: what it leads to is not restored\n",
+                               Printable(target));
+  }
+  if (struct stat now{};
+      ::lstat(target.c_str(), &now) == 0 && S_ISREG(now.st_mode) && now.st_nlink > 1) {
+    console.err << fmt::format("cairn: the other hard links of {} keep the present contents\n",
+                               Printable(target));
+  }
+}
+
 Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                                         const Console& console) {
   if (options.path.empty() || (options.to && options.to->empty())) {
@@ -261,6 +273,9 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   const Result<LocalFile> source = FindLocalFile(request.shown_source());
   if (!source) {
     if (source.error().code() != ErrorCode::kNotFound) return Fail(source.error());
+    if (place.rest.string().find(".snapshots/") != std::string::npos) {
+      return Fail(ErrorCode::kNotFound, "give the original path, without .snapshots/NAME");
+    }
     return Fail(ErrorCode::kNotFound, "the snapshot {} of {} has no {}", Printable(options.name),
                 Printable(place.directory.string()), Printable(place.rest.string()));
   }
@@ -277,10 +292,7 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                 "--replace, which keeps what is there under another name",
                 Printable(request.shown_target()));
   }
-  if (S_ISLNK(source->mode) && options.replace) {
-    console.err << fmt::format("cairn: {} is a symbolic link: what it leads to is not restored\n",
-                               Printable(options.path));
-  }
+  if (options.replace) WarnOfLinks(*source, request.shown_target(), console);
   if (!options.to) RETURN_IF_ERROR(CheckParentsGuardAsBefore(place));
   ASSIGN_OR_RETURN(const auto journals,
                    FindJournalsToRestore(request.shown_source(), request.shown_target()));

@@ -25,11 +25,11 @@ Status RestoreRemovedParents(const std::filesystem::path& directory, uint64_t in
       if (item.inode() == inode) entry = item;
     }
   }));
-  if (!entry || !entry->may_restore()) {
-    return Status::Error(
-        ErrorCode::kNotFound,
-        "the directory {} was removed too, and you cannot restore it: use --to PATH",
-        Printable(directory.string()));
+  if (!entry || !entry->may_restore() || entry->is_read_only()) {
+    return Status::Error(ErrorCode::kNotFound,
+                         "the directory {} was removed too, and you cannot restore only a part of "
+                         "it: restore all, or use --to PATH",
+                         Printable(directory.string()));
   }
   RETURN_IF_ERROR(RestoreRemovedParents(directory.parent_path(), entry->directory(), console));
 

@@ -117,13 +117,24 @@ Result<PathUndo> PrepareUndo(const std::string& path, const std::optional<std::s
   return Fail(NothingToRestore(path, tree, criteria));
 }
 
+// Returns a journal that a user has removed separately, and that would still fit the database.
+const v1::TrashItem* FindDoubtfulJournal(const TrashTree& journals, const TrashTree& databases,
+                                         const v1::TrashItem& database,
+                                         const std::set<uint64_t>& planned) {
+  const auto found = std::ranges::find_if(journals.items, [&](const v1::TrashItem& item) {
+    return item.path().empty() && item.size() > 0 && IsRemovedByCommand(item) &&
+           item.directory() == database.directory() && MayJoin(databases.items, item, database);
+  });
+  return found == journals.items.end() || planned.contains(found->id()) ? nullptr : &*found;
+}
+
 // Plans the restore of the journals that were deleted with a file, unless they are planned.
 Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
                      const std::set<uint64_t>& planned, std::vector<PathUndo>& undos) {
   for (const std::string_view suffix : kJournalSuffixes) {
     const std::string path = scope.SourceOf(database.path()).append(suffix);
     const std::string to = scope.TargetOf(database.path()).append(suffix);
-    const Result<std::unique_ptr<UndoScope>> journals = UndoScope::Fetch(path, to);
+    Result<std::unique_ptr<UndoScope>> journals = UndoScope::Fetch(path, to);
     if (!journals && journals.error().code() == ErrorCode::kNameTooLong) continue;
     RETURN_IF_ERROR(journals);
     const TrashTree& tree = (*journals)->tree();
@@ -131,8 +142,21 @@ Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
       return item.path().empty() && WentWithDatabase(item, database) &&
              MayJoin(scope.tree().items, item, database);
     });
-    if (journal == tree.items.end() || planned.contains(journal->id()) || tree.stat_target(""))
+    if (tree.stat_target("")) continue;
+    if (journal == tree.items.end()) {
+      if (const v1::TrashItem* doubtful =
+              FindDoubtfulJournal(tree, scope.tree(), database, planned);
+          doubtful != nullptr && suffix != "-shm") {
+        PathUndo& report = undos.emplace_back();
+        report.plan.missing[""] = fmt::format(
+            "another command removed this journal, which may hold the last transactions. Before "
+            "you open the database, restore it with --id {} --to PATH, and move it beside that",
+            doubtful->id());
+        report.scope = *std::move(journals);
+      }
       continue;
+    }
+    if (planned.contains(journal->id())) continue;
     if (scope.IsWritten(database) || (*journals)->IsWritten(*journal)) {
       return Status::Error(ErrorCode::kTextBusy,
                            "a program is still writing the database {}: stop it first",
@@ -194,7 +218,7 @@ ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool j
       "ID[,ID] "
       "or --since TIME, and check with --dry-run. Files whose names are taken need --to PATH",
       Printable(path),
-      undo.scope->tree().WasTopRestored() ? "it has been restored before, and " : "");
+      undo.scope->tree().FindRestoredTop() != nullptr ? "it has been restored before, and " : "");
   PrintFailure(unclear, ExitCode::kRefused, json, console);
   PrintDeletions(*undo.scope, undo.choice.others, "  ", console.err);
   return ExitCode::kRefused;
@@ -235,7 +259,10 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
   std::vector<PathUndo> undos;
   for (const std::string& path : options.paths) {
     Result<PathUndo> undo = PrepareUndo(ResolveInRemovedDirectory(path), options.to, criteria);
-    if (!undo) return Fail(undo.error().code(), "{}: {}", Printable(path), undo.error().message());
+    if (!undo) {
+      return Fail(undo.error().code(), "{}: {}{}", Printable(path), undo.error().message(),
+                  options.paths.size() > 1 ? ", so none of the paths was restored" : "");
+    }
     if (undo->choice.chosen.empty()) {
       return RefuseUnclearUndo(path, *undo, options.job.json, console);
     }

@@ -40,13 +40,13 @@ struct TrashTree {
     const bool is_free = is_in_place && !item.is_in_removed_directory() && !item.is_taken();
     return is_free ? std::nullopt : stat_target(item.path());
   }
-  // Returns whether the last directory of the top's path has come back, here or elsewhere.
-  bool WasTopRestored() const {
+  // Returns the last directory of the top's path if it has come back, here or elsewhere, or null.
+  const v1::TrashItem* FindRestoredTop() const {
     const v1::TrashItem* top = nullptr;
     for (const v1::TrashItem& item : items) {
       if (item.path().empty() && (top == nullptr || item.id() > top->id())) top = &item;
     }
-    return top != nullptr && top->is_restored();
+    return top != nullptr && top->is_restored() ? top : nullptr;
   }
   bool HasTargetDirectory(const std::string& path) const {
     const std::optional<struct stat> found = stat_target(path);

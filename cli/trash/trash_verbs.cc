@@ -128,10 +128,11 @@ Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& conso
     } while (!request.cursor().empty());
   }
   progress.Clear();
+  const ExitCode code = refused == 0 ? ExitCode::kOk : ExitCode::kPartial;
   if (options.json) {
     PrintJson({{"removed", std::to_string(removed)}, {"refused", std::to_string(refused)}},
               console);
-    return ExitCode::kOk;
+    return code;
   }
   console.out << fmt::format("Removed {} from the trash.\n",
                              CountText(removed, "entry", "entries"));
@@ -139,7 +140,7 @@ Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& conso
     console.out << fmt::format("Left {} that others own and have removed, or that hold such.\n",
                                CountText(refused, "entry", "entries"));
   }
-  return ExitCode::kOk;
+  return code;
 }
 
 Result<ExitCode> RunTrashSet(const TrashOptions& options, const Console& console) {

@@ -35,7 +35,13 @@ bool IsSideEffectOf(const TrashDeletion& chosen, const TrashDeletion& other) {
 class UndoChooser {
  public:
   UndoChooser(const TrashTree& tree, const UndoCriteria& criteria)
-      : tree_(tree), criteria_(criteria), deletions_(GroupDeletions(tree.items)) {
+      : tree_(tree),
+        criteria_(criteria),
+        restored_top_(tree.FindRestoredTop()),
+        deletions_(GroupDeletions(tree.items)) {
+    for (const v1::TrashItem& item : tree.items) {
+      if (item.is_restored()) restored_[item.inode()] = &item;
+    }
     if (const std::optional<std::string>& program = criteria.program) {
       KeepItems([&](const v1::TrashItem* item) { return item->deletion().program() == *program; });
     }
@@ -43,9 +49,17 @@ class UndoChooser {
 
   Result<UndoChoice> Choose() {
     if (!criteria_.deletions.empty()) return ChooseNamed();
+    if (restored_top_ != nullptr && criteria_.entry == restored_top_->id()) {
+      KeepItemsOf(*restored_top_);
+      if (const std::optional<uint64_t> since_ms = criteria_.since_ms)
+        return ChooseSince(*since_ms, nullptr);
+      std::erase_if(deletions_,
+                    [&](const auto& each) { return each.is_temporary || PrecedesRestore(each); });
+      return UndoChoice{deletions_, {}};
+    }
     const v1::TrashItem* top = nullptr;
     const bool is_gone = !tree_.is_live_directory && tree_.named_depth == 0;
-    if (criteria_.entry == 0 && is_gone && tree_.WasTopRestored()) {
+    if (criteria_.entry == 0 && is_gone && restored_top_ != nullptr) {
       if (!criteria_.since_ms && !tree_.HasTargetDirectory("")) return UndoChoice{{}, deletions_};
     } else if (criteria_.entry != 0 || is_gone) {
       top = FindTop();
@@ -53,7 +67,8 @@ class UndoChooser {
       if (!top->may_restore()) {
         return Fail(ErrorCode::kPermission, "only root, its owner and its remover may restore it");
       }
-      if (criteria_.entry == 0 && IsPlaceholder(*top)) return UndoChoice{{}, deletions_};
+      if (criteria_.entry == 0 && (IsPlaceholder(*top) || FollowsPartialRestore(*top)))
+        return UndoChoice{{}, deletions_};
       if (criteria_.entry != 0 || !criteria_.since_ms) KeepItemsOf(*top);
     }
     if (const std::optional<uint64_t> since_ms = criteria_.since_ms) {
@@ -113,6 +128,19 @@ class UndoChooser {
     };
     return S_ISREG(top.mode()) && top.size() == 0 && deletions_.size() > 1 &&
            std::ranges::any_of(tree_.items, has_data);
+  }
+
+  // The user has restored a few files of a tree, and has removed them to restore all of it.
+  bool FollowsPartialRestore(const v1::TrashItem& top) const {
+    if (criteria_.since_ms) return false;
+    return std::ranges::any_of(tree_.items, [&](const v1::TrashItem& former) {
+      if (!former.path().empty() || !former.is_restored()) return false;
+      return std::ranges::any_of(deletions_, [&](const TrashDeletion& rest) {
+        return !rest.is_guessed() && !rest.is_temporary && !HasItem(rest, &top) &&
+               rest.newest().deletion().id() == former.deletion().id() &&
+               former.names_inside() > top.names_inside();
+      });
+    });
   }
 
   void NoteNewestEntries() {
@@ -277,10 +305,30 @@ class UndoChooser {
     return choice;
   }
 
-  // A repeated command must not add the files of an older directory to the restored one.
-  bool WouldMixDirectories(const TrashDeletion& deletion) const {
-    return tree_.is_in_place &&
-           std::ranges::any_of(deletion.items, &v1::TrashItem::is_taken_by_restored);
+  // Returns whether the user had left it removed before deleting and restoring its whole directory.
+  bool PrecedesRestore(const TrashDeletion& deletion) const {
+    return tree_.named_depth == 0 && std::ranges::any_of(deletion.items, [&](const auto* item) {
+             const auto directory = restored_.find(item->directory());
+             if (directory == restored_.end()) return false;
+             return item->deletion().id() != directory->second->deletion().id() ||
+                    (deletion.is_guessed() && item->removed_ms() < directory->second->began_ms());
+           });
+  }
+
+  bool IsLastChangeOfTop(const TrashDeletion& deletion) const {
+    const std::optional<struct stat> top = tree_.stat_target("");
+    return top && ParentInTrashTree(deletion.newest().path()).empty() &&
+           top->st_ctim.tv_sec * 1000 + top->st_ctim.tv_nsec / 1'000'000 <=
+               static_cast<int64_t>(deletion.newest().removed_ms());
+  }
+
+  // A repeated command must not go on to what nobody has missed.
+  bool NeedsConfirmation(const TrashDeletion& only) const {
+    if (only.IsRoutine() && HasJournalOrLock(only)) return true;
+    if (!tree_.is_in_place || tree_.named_depth > 0) return false;
+    return (only.is_temporary && !criteria_.program && !IsLastChangeOfTop(only)) ||
+           PrecedesRestore(only) ||
+           std::ranges::any_of(only.items, &v1::TrashItem::is_taken_by_restored);
   }
 
   // The newest deletion may be a running job's, so age decides nothing.
@@ -292,8 +340,14 @@ class UndoChooser {
     const bool are_routine = std::ranges::all_of(candidates, &TrashDeletion::IsRoutine);
     if (!are_routine) std::erase_if(candidates, std::mem_fn(&TrashDeletion::IsRoutine));
     std::vector<TrashDeletion> inside = FindDeletionsInside(candidates);
-    if (candidates.size() == 1 && !(are_routine && HasJournalOrLock(candidates.front())) &&
-        !WouldMixDirectories(candidates.front())) {
+    const auto is_older = [&](const TrashDeletion& each) { return PrecedesRestore(each); };
+    if (candidates.size() > 1 && restored_.contains(candidates.front().newest().directory()) &&
+        !NeedsConfirmation(candidates.front()) && !is_older(candidates.front()) &&
+        std::all_of(candidates.begin() + 1, candidates.end(), is_older)) {
+      return {{candidates.front()},
+              {candidates.begin() + 1, candidates.end()}};  // The rest of a tree.
+    }
+    if (candidates.size() == 1 && !NeedsConfirmation(candidates.front())) {
       return ChooseUnlessUnclear(candidates.front(), std::move(inside));
     }
     if (are_routine && !candidates.empty()) {  // The user may want files whose names are taken.
@@ -307,6 +361,8 @@ class UndoChooser {
 
   const TrashTree& tree_;
   const UndoCriteria& criteria_;
+  const v1::TrashItem* const restored_top_;
+  std::map<uint64_t, const v1::TrashItem*> restored_;  // Directories, by inode.
   std::vector<TrashDeletion> deletions_;
   std::map<std::string_view, uint64_t> newest_entries_;  // By path, without routine deletions.
 };

@@ -66,6 +66,8 @@ std::string DescribeGap(const v1::TrashGap& gap) {
   switch (gap.cause()) {
     case v1::TrashGap::TRASH_OFF:
       return names + " did not reach the trash, because the trash was off";
+    case v1::TrashGap::RESTORED_ELSEWHERE:
+      return names + " went to another place in an earlier restore with --to";
     case v1::TrashGap::UNLISTED:
       return names + " cannot be restored until you can list it";
     default:
@@ -236,7 +238,7 @@ class UndoPlanner {
     }
     if (item.is_open() && !tree_.written.contains(item.id())) {
       plan_.notes[item.path()] =
-          "a program still has the removed file open, and must reopen it to use the restored one";
+          "a mount still has the removed file open: any program that uses it must reopen it";
     }
     if (item.had_trash_off()) {
       plan_.missing[item.path()] =
@@ -280,7 +282,14 @@ class UndoPlanner {
     for (const TrashDeletion& deletion : chosen) {
       if (!deletion.is_temporary) deletions.insert(deletion.newest().deletion().id());
     }
+    const v1::TrashItem* top = tree_.FindRestoredTop();
+    if (top != nullptr && deletions.contains(top->deletion().id()) &&
+        !tree_.HasTargetDirectory("")) {
+      plan_.notes[""] = "it gets only what an earlier restore has left in the trash";
+    }
+    const bool is_whole = tree_.is_in_place && tree_.named_depth == 0;
     for (const v1::TrashGap& gap : tree_.gaps) {
+      if (gap.cause() == v1::TrashGap::RESTORED_ELSEWHERE && !is_whole) continue;
       if (deletions.contains(gap.deletion()) &&
           gap.last_removed_ms() >= criteria_.since_ms.value_or(0)) {
         plan_.missing.try_emplace(gap.path(), DescribeGap(gap));

@@ -39,7 +39,7 @@ void ReleaseDeletion(const std::string& key, MetadataTransaction& txn) {
   txn.Put(key, *row);
 }
 
-void AddDeletionGap(InodeId directory, const v1::TrashEntry& entry, bool had_trash_off,
+void AddDeletionGap(InodeId directory, const v1::TrashEntry& entry, DeletionGap::Cause cause,
                     MetadataTransaction& txn) {
   const std::string key = TrashedDeletionKey(entry);
   std::optional<v1::TrashedDeletion> row = FindTrashedDeletion(txn, key);
@@ -47,7 +47,7 @@ void AddDeletionGap(InodeId directory, const v1::TrashEntry& entry, bool had_tra
   auto& gaps = *row->mutable_gaps();
   const auto find = [&](uint64_t inode) {
     return std::ranges::find_if(gaps, [&](const v1::TrashedDeletion::Gap& gap) {
-      return gap.directory() == inode && gap.had_trash_off() == had_trash_off;
+      return gap.directory() == inode && gap.cause() == cause;
     });
   };
   uint64_t names = 1;
@@ -64,7 +64,7 @@ void AddDeletionGap(InodeId directory, const v1::TrashEntry& entry, bool had_tra
   const auto known = find(directory.value);
   v1::TrashedDeletion::Gap& gap = known == gaps.end() ? *gaps.Add() : *known;
   gap.set_directory(directory.value);
-  gap.set_had_trash_off(had_trash_off);
+  gap.set_cause(cause);
   gap.set_names(gap.names() + names);
   gap.set_last_removed_ms(std::max(gap.last_removed_ms(), entry.removed_ms()));
   txn.Put(key, *row);

@@ -11,6 +11,8 @@
 
 namespace cairn {
 
+using DeletionGap = v1::TrashedDeletion::Gap;
+
 // Only such entries refer to a deletion's row. There are none before cluster version 4.
 bool IsRemoval(const v1::TrashEntry& entry);
 std::string TrashedDeletionKey(const v1::TrashEntry& entry);
@@ -21,7 +23,7 @@ void ReferenceDeletion(const std::string& key, MetadataTransaction& txn);
 void ReleaseDeletion(const std::string& key, MetadataTransaction& txn);
 
 // Counts a name of the directory as missing. Does nothing if its deletion has no row.
-void AddDeletionGap(InodeId directory, const v1::TrashEntry& entry, bool had_trash_off,
+void AddDeletionGap(InodeId directory, const v1::TrashEntry& entry, DeletionGap::Cause cause,
                     MetadataTransaction& txn);
 
 }  // namespace cairn

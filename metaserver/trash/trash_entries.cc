@@ -92,7 +92,7 @@ void RecordDiscard(InodeId directory, const v1::TrashedName& name, const v1::Tra
   };
   if (!IsRemoval(entry) || entry.is_restored() || std::ranges::any_of(name.entries(), supersedes))
     return;
-  AddDeletionGap(directory, entry, /*had_trash_off=*/false, txn);
+  AddDeletionGap(directory, entry, DeletionGap::DISCARDED, txn);
 }
 
 // Returns whether the row has changed.
@@ -230,7 +230,7 @@ void RecordUnkeptRemoval(InodeId directory, std::string_view name, const v1::Tra
     QueueTrash(/*is_large=*/false, entry.due_ms() + kDeletionHoldMs, hold, txn);
     ReferenceDeletion(key, txn);
   }
-  AddDeletionGap(directory, entry, /*had_trash_off=*/true, txn);
+  AddDeletionGap(directory, entry, DeletionGap::TRASH_OFF, txn);
 }
 
 void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, EntryFate fate,
@@ -241,6 +241,8 @@ void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, Entr
   if (entry == entries.end()) return;
   ReleaseTrashEntry(*entry, txn);
   if (fate == EntryFate::kDiscarded) RecordDiscard(directory, row, *entry, txn);
+  if (fate == EntryFate::kRestoredElsewhere && IsRemoval(*entry))
+    AddDeletionGap(directory, *entry, DeletionGap::RESTORED_ELSEWHERE, txn);
   const bool loses_newest =
       fate == EntryFate::kDiscarded && entry + 1 == entries.end() && !entry->is_restored();
   entries.erase(entry);
@@ -262,7 +264,7 @@ void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id, Entry
   if (!S_ISDIR(entry->mode()) || !FindTrashedDirectory(txn, InodeId(entry->inode()))) {
     return EraseTrashEntry(directory, name, id, fate, txn);
   }
-  if (fate != EntryFate::kRestored || !RecordsDeletions(txn.state())) return;
+  if (fate == EntryFate::kDiscarded || !RecordsDeletions(txn.state())) return;
   entry->set_is_restored(true);
   txn.Put(TrashedNameKey(directory, name), row);
 }

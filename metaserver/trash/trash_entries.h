@@ -45,7 +45,7 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
 void RecordUnkeptRemoval(InodeId directory, std::string_view name, const v1::TrashEntry& entry,
                          MetadataTransaction& txn);
 
-enum class EntryFate { kRestored, kDiscarded };
+enum class EntryFate { kRestored, kRestoredElsewhere, kDiscarded };
 
 // Does nothing if there is no such entry. Those inside a directory follow in later purges.
 void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, EntryFate fate,

@@ -1,5 +1,8 @@
 // The requests of the service Files that list, restore and empty the trash, and set a retention.
+#include <functional>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
 
 #include "metaserver/jobs/tree_job_info.h"
@@ -8,6 +11,7 @@
 #include "metaserver/layers/eras.h"
 #include "metaserver/requests/pipeline.h"
 #include "metaserver/snapshots/snapshots.h"
+#include "metaserver/trash/queued_removals.h"
 #include "metaserver/trash/trash_reader.h"
 #include "metaserver/trash/trash_source.h"
 #include "metaserver/trash/trash_steps.h"
@@ -15,6 +19,9 @@
 namespace cairn {
 namespace {
 
+using ListTrashCall = PendingRequest<v1::ListTrashRequest, v1::ListTrashResponse>;
+using EmptyTrashCall = PendingRequest<v1::EmptyTrashRequest, v1::EmptyTrashResponse>;
+using SetTrashCall = PendingRequest<v1::SetTrashRequest, v1::SetTrashResponse>;
 using RestoreTrashCall = PendingRequest<v1::RestoreTrashRequest, v1::TreeJobInfo>;
 
 constexpr Duration kEraOfRestoreSyncsWithin = std::chrono::seconds(20);
@@ -24,15 +31,34 @@ Status CheckServesTrash(const ReadView& view) {
   return CheckHasTrash(state);
 }
 
-void HandleListTrash(const HandlerParts& parts,
-                     const PendingRequest<v1::ListTrashRequest, v1::ListTrashResponse>& call) {
+// Runs `go` once the rows have every removal at the path that has returned on any mount.
+template <typename Call>
+void AfterRemovalsAt(const HandlerParts& parts, const Call& call, std::string_view path,
+                     bool is_tree, const std::function<void()>& go) {
+  if (!call.request().cursor().empty()) return go();
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  const auto [directory, is_reached] =
+      TrashReader(*view, call.request()).FindLastLiveDirectory(path);
+  const Status status =
+      AwaitQueuedRemovals(*view, parts.leases, directory, is_tree && is_reached, go);
+  if (!status.ok()) call.Fail(status);
+}
+
+void ListTrashPage(const HandlerParts& parts, const ListTrashCall& call) {
   const std::unique_ptr<ReadView> view = parts.state.View();
   if (const Status serves = CheckServesTrash(*view); !serves.ok()) return call.Fail(serves);
   call.Finish(TrashReader(*view, call.request()).List(call.request(), parts.state.Now()));
 }
 
-void HandleEmptyTrash(const HandlerParts& parts,
-                      const PendingRequest<v1::EmptyTrashRequest, v1::EmptyTrashResponse>& call) {
+void HandleListTrash(const HandlerParts& parts, const ListTrashCall& call) {
+  const v1::ListTrashRequest& request = call.request();
+  if (request.only_written()) return ListTrashPage(parts, call);
+  AfterRemovalsAt(parts, call, request.below() + "/" + request.name(),
+                  request.depth() != v1::ListTrashRequest::DIRECTORY,
+                  [&parts, call] { ListTrashPage(parts, call); });
+}
+
+void EmptyTrashPage(const HandlerParts& parts, const EmptyTrashCall& call) {
   const std::unique_ptr<ReadView> view = parts.state.View();
   if (const Status serves = CheckServesTrash(*view); !serves.ok()) return call.Fail(serves);
   v1::Command command;
@@ -48,8 +74,12 @@ void HandleEmptyTrash(const HandlerParts& parts,
   });
 }
 
-void HandleSetTrash(const HandlerParts& parts,
-                    const PendingRequest<v1::SetTrashRequest, v1::SetTrashResponse>& call) {
+void HandleEmptyTrash(const HandlerParts& parts, const EmptyTrashCall& call) {
+  AfterRemovalsAt(parts, call, call.request().below(), /*is_tree=*/true,
+                  [&parts, call] { EmptyTrashPage(parts, call); });
+}
+
+void ProposeRetention(const HandlerParts& parts, const SetTrashCall& call) {
   const v1::SetTrashRequest& request = call.request();
   if (const Status serves = CheckServesTrash(*parts.state.View()); !serves.ok()) {
     return call.Fail(serves);
@@ -71,6 +101,14 @@ void HandleSetTrash(const HandlerParts& parts,
             FindRetention(*view, state->books().trash(), InodeId(call.request().inode())));
         call.Reply(response);
       });
+}
+
+// A removal that has returned keeps the old retention.
+void HandleSetTrash(const HandlerParts& parts, const SetTrashCall& call) {
+  const Status status =
+      AwaitQueuedRemovals(*parts.state.View(), parts.leases, InodeId(call.request().inode()),
+                          /*is_tree=*/true, [&parts, call] { ProposeRetention(parts, call); });
+  if (!status.ok()) call.Fail(status);
 }
 
 // Returns the job that an earlier try has started. Its entry may have left the trash since.

@@ -31,6 +31,11 @@ std::string TrashCursor(InodeId directory, std::string_view from) {
   return schema::NumberValue(directory.value).append(from);
 }
 
+v1::TrashGap::Cause CauseOfGap(const DeletionGap& gap) {
+  if (gap.cause() == DeletionGap::RESTORED_ELSEWHERE) return v1::TrashGap::RESTORED_ELSEWHERE;
+  return gap.cause() == DeletionGap::TRASH_OFF ? v1::TrashGap::TRASH_OFF : v1::TrashGap::LEFT_TRASH;
+}
+
 bool IsRestoredFromOther(const ReadView& view, InodeId live, InodeId removed) {
   const Result<v1::InodeRecord> directory = LoadDirectory(view, live);
   return directory && !directory->former_inodes().empty() &&
@@ -74,6 +79,16 @@ Result<std::vector<TrashReader::Directory>> TrashReader::FindDirectories(
   return found;
 }
 
+std::pair<InodeId, bool> TrashReader::FindLastLiveDirectory(std::string_view path) const {
+  InodeId directory = base_;
+  for (const std::string_view name : NamesOnPath(path.substr(0, 2 * kLongestTrashRequestPath))) {
+    const Result<v1::DentryRecord> entry = LoadEntry(view_, directory, name);
+    if (!entry || !S_ISDIR(entry->mode())) return {directory, false};
+    directory = InodeId(entry->inode());
+  }
+  return {directory, true};
+}
+
 Status TrashReader::AddDirectories(const Directory& parent, std::string_view name,
                                    std::vector<Directory>& found) const {
   if (!CheckAccess(parent.attributes, caller_, kMayExecute).ok()) {
@@ -112,9 +127,22 @@ Result<TrashReader::Directory> TrashReader::FindTops(std::string_view path, bool
   return top;
 }
 
+// A restore leaves the entries that it does not take in the removed directory.
+void TrashReader::AddOriginsOf(InodeId restored) {
+  const v1::InodeRecord live = LoadDirectory(view_, restored).value_or(v1::InodeRecord());
+  for (const uint64_t former : live.former_inodes()) {
+    const auto removed = FindTrashedInode(view_, InodeId(former));
+    if (removed && MayList({InodeId(former), removed->inode().attributes()}))
+      places_[InodeId(former)] = Place();
+  }
+}
+
 Result<TrashReader::Scope> TrashReader::FindTreeOrFile(std::string_view path) {
   const Result<Directory> tree = FindTops(path, /*with_former=*/true);
-  if (tree) return Scope{v1::ListTrashRequest::TREE, ""};
+  if (tree) {
+    AddOriginsOf(tree->inode);
+    return Scope{v1::ListTrashRequest::TREE, ""};
+  }
   const auto [above, name] = SplitOffLastName(path);
   if (tree.error().code() != ErrorCode::kNotFound || !FindTops(above, /*with_former=*/true))
     return Fail(tree.error());
@@ -238,7 +266,7 @@ void TrashReader::AddGapsOfDeletion(const Scope& scope, const v1::TrashEntry& en
     if (place == nullptr ? stored.directory() != 0 : place->is_hidden && !sees_all) continue;
     v1::TrashGap gap;
     gap.set_deletion(entry.deletion().id());
-    gap.set_cause(stored.had_trash_off() ? v1::TrashGap::TRASH_OFF : v1::TrashGap::LEFT_TRASH);
+    gap.set_cause(CauseOfGap(stored));
     gap.set_names(stored.names());
     gap.set_last_removed_ms(stored.last_removed_ms());
     AddGap(scope, place, std::move(gap));
@@ -271,7 +299,7 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
   item.set_remover(entry.remover());
   item.set_removed_ms(entry.removed_ms());
   item.set_began_ms(entry.began_ms());
-  item.set_may_restore(MayRestore(entry, caller_));
+  item.set_may_restore(MayRestoreFrom(view_, directory, entry, caller_));
   const std::optional<v1::DentryRecord> taken =
       place.is_live ? FindEntry(view_, directory, name).value_or(std::nullopt) : std::nullopt;
   item.set_is_taken(taken.has_value());
@@ -297,6 +325,7 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
     item.set_had_trash_off(record.has_trash_seconds() && record.trash_seconds() == 0);
     item.set_gid(record.attributes().gid());
     item.set_access_acl(record.attributes().access_acl());
+    item.set_is_read_only(!CheckAccess(record.attributes(), caller_, kMayWrite).ok());
     item.set_is_unlisted(!MayList({inode, record.attributes()}));
   } else if (item.may_restore()) {
     if (record.has_attributes()) item.set_size(record.attributes().size());

@@ -36,6 +36,8 @@ class TrashReader {
   // Returns at least one of the directories that the path leads to, or has led to. The live one
   // comes first, and then the newest. kNotFound, kAccessDenied and kCrossDevice say why none does.
   Result<std::vector<Directory>> FindDirectories(std::string_view path) const;
+  // Follows the path as far as it exists, and returns whether that is its end.
+  std::pair<InodeId, bool> FindLastLiveDirectory(std::string_view path) const;
   bool MayList(const Directory& directory) const;
 
   // These two return one page. kInvalidArgument: the cursor is none of theirs.
@@ -65,6 +67,7 @@ class TrashReader {
 
   // Returns the first of the tops.
   Result<Directory> FindTops(std::string_view path, bool with_former);
+  void AddOriginsOf(InodeId restored);
   Result<Scope> FindTreeOrFile(std::string_view path);
   Status AddDirectories(const Directory& parent, std::string_view name,
                         std::vector<Directory>& found) const;

@@ -80,4 +80,21 @@ bool MayRestore(const v1::TrashEntry& entry, const v1::Caller& caller) {
   return IsRoot(caller) || caller.uid() == entry.uid() || caller.uid() == entry.remover();
 }
 
+bool MayRestoreFrom(const ReadView& view, InodeId directory, const v1::TrashEntry& entry,
+                    const v1::Caller& caller) {
+  if (MayRestore(entry, caller)) return true;
+  if (entry.deletion().id() == 0) return false;
+  while (const std::optional<v1::TrashedInode> removed = FindTrashedInode(view, directory)) {
+    const InodeId parent(removed->inode().parent());
+    const v1::TrashedName row = FindTrashedName(view, parent, removed->inode().name());
+    const auto own = std::ranges::find(row.entries(), directory.value, &v1::TrashEntry::inode);
+    if (own == row.entries().end() || own->remover() != entry.remover() ||
+        own->deletion().id() != entry.deletion().id())
+      return false;
+    if (MayRestore(*own, caller)) return true;
+    directory = parent;
+  }
+  return false;
+}
+
 }  // namespace cairn

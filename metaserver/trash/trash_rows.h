@@ -72,4 +72,8 @@ uint32_t FindRetention(const ReadView& view, const v1::TrashBooks& trash, InodeI
 // Root, the owner and the remover may restore an entry, and remove it.
 bool MayRestore(const v1::TrashEntry& entry, const v1::Caller& caller);
 
+// So may whoever could restore a directory that went with it, from cluster version 4 on.
+bool MayRestoreFrom(const ReadView& view, InodeId directory, const v1::TrashEntry& entry,
+                    const v1::Caller& caller);
+
 }  // namespace cairn

@@ -94,10 +94,14 @@ class TrashSource final : public TreeSource {
 
   InodeId directory() const { return InodeId(selection_.directory()); }
   bool is_merge() const { return selection_.name().empty(); }
+  EntryFate fate() const {
+    return order_.relinks() ? EntryFate::kRestored : EntryFate::kRestoredElsewhere;
+  }
   SourceEntry SourceEntryOf(std::string name, v1::TrashedInode kept, bool is_live = false) const;
   Status CheckTopIsThere() const;
   bool MayCopy(const InodeToRestore& file) const;
   const v1::TrashEntry* Choose(InodeId parent, const v1::TrashedName& row) const;
+  bool IsLinkedAgain(std::string_view name, const v1::TrashEntry& entry) const;
   bool WasRestored(InodeId parent, std::string_view name, const v1::TrashEntry& entry) const;
   // Returns false when the directory has no more names.
   Result<bool> EraseSome(Position& at, size_t& left, MetadataTransaction& txn) const;
@@ -179,7 +183,7 @@ const v1::TrashEntry* TrashSource::Choose(InodeId parent, const v1::TrashedName&
     }
     const bool went_with_top = top_ ? entry->remover() == top_->remover()
                                     : selection_.has_remover() && parent != directory();
-    if (went_with_top || MayRestore(*entry, order_.caller())) return &*entry;
+    if (went_with_top || MayRestoreFrom(view_, parent, *entry, order_.caller())) return &*entry;
   }
   return nullptr;
 }
@@ -219,9 +223,15 @@ void TrashSource::NoteCopy(const SourceEntry& entry, InodeId copy, MetadataTrans
   txn.Put(TrashedInodeKey(InodeId(attributes.inode())), *kept);
 }
 
+bool TrashSource::IsLinkedAgain(std::string_view name, const v1::TrashEntry& entry) const {
+  const Result<v1::DentryRecord> now = LoadEntry(view_, InodeId(order_.directory()), name);
+  return order_.relinks() && now && now->inode() == entry.inode();
+}
+
 // In doubt the entry stays. A merge has left out the names that were taken.
 bool TrashSource::WasRestored(InodeId parent, std::string_view name,
                               const v1::TrashEntry& entry) const {
+  if (is_merge() && parent == directory() && IsLinkedAgain(name, entry)) return true;
   const Result<InodeToRestore> found = LoadInodeToRestore(view_, entry);
   if (!found || found->is_live) return false;
   // Even a small file that is not cold may have had a writer when the job came to it.
@@ -252,7 +262,7 @@ Result<bool> TrashSource::EraseSome(Position& at, size_t& left, MetadataTransact
       at = {InodeId(entry->inode()), ""};
       return true;
     }
-    EraseTrashEntry(at.directory, name.name, entry->id(), EntryFate::kRestored, txn);
+    EraseTrashEntry(at.directory, name.name, entry->id(), fate(), txn);
   }
   return names.size() == kTrashNamesScannedAtOnce;
 }
@@ -263,8 +273,10 @@ Result<bool> TrashSource::AfterAppearing(std::string& cursor, MetadataTransactio
   if (top_ && !S_ISDIR(top_->mode())) {
     // A program may go on writing an open file, and only the entry keeps those bytes.
     const Result<InodeToRestore> found = LoadInodeToRestore(view_, *top_);
-    if (RecordsDeletions(txn.state()) && found && found->is_live) return true;
-    EraseTrashEntry(directory(), selection_.name(), top_->id(), EntryFate::kRestored, txn);
+    if (RecordsDeletions(txn.state()) && found && found->is_live &&
+        !IsLinkedAgain(order_.name(), *top_))
+      return true;
+    EraseTrashEntry(directory(), selection_.name(), top_->id(), fate(), txn);
     return true;
   }
   const InodeId top = top_ ? InodeId(top_->inode()) : directory();
@@ -280,7 +292,7 @@ Result<bool> TrashSource::AfterAppearing(std::string& cursor, MetadataTransactio
     const v1::TrashedName row = FindTrashedName(txn, parent, name);
     const auto entry = std::ranges::find(row.entries(), at.directory.value, &v1::TrashEntry::inode);
     if (entry != row.entries().end() && PassesFilter(selection_.filter(), *entry))
-      EraseTrashLeaf(parent, name, entry->id(), EntryFate::kRestored, txn);
+      EraseTrashLeaf(parent, name, entry->id(), fate(), txn);
     if (at.directory == top) return true;
     at = {parent, AfterTrashedName(name)};
   }
@@ -314,7 +326,7 @@ Result<FoundTrashEntry> FindEntryToRestore(const ReadView& view, const TrashRead
     return Fail(ErrorCode::kNotFound, "the trash has no {}{}",
                 request.id() == 0 ? "" : "such entry of ", Printable(name));
   }
-  if (MayRestore(newest.entry, request.caller())) return newest;
+  if (MayRestoreFrom(view, newest.directory, newest.entry, request.caller())) return newest;
   return Fail(ErrorCode::kPermission, "only root, its owner and its remover may restore it");
 }
 

@@ -1,8 +1,8 @@
 """Restores that follow other restores, or paths that were removed more than once."""
 
-from accounting.books_test import CAIRN, SMALL, assert_fails, cairn
+from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from harness import cluster, main, run, wait_until
-from snapshots.trash_test import listed, trash
+from snapshots.trash_test import as_user, listed, trash
 from snapshots.undo_test import candidates, make, names, shell
 
 
@@ -16,6 +16,7 @@ def a_restored_directory_leaves_the_trash_and_its_older_entries_stay():
         shell("chmod 750 top/sub; rm top/sub/old; rm -r top", c.mount)
         trash("restore", top)
         await_listing(c.mount, ["top/sub/old"])
+        assert candidates(top) == candidates(c.mount)
         top.rename(c.mount / "moved")
         (older,) = candidates(top)
         trash("restore", top, "--id", older)
@@ -39,6 +40,40 @@ def one_file_of_a_removed_tree_brings_its_directories():
         assert names(top) == ["sub", "sub/b.c", "sub/c.c"] and top.stat().st_mode & 0o777 == 0o710
         trash("restore", top)
         assert names(top) == before
+
+
+def the_rest_of_a_tree_can_follow_or_be_emptied():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        c.mount.chmod(0o777)
+        top = make(c.mount / "top", "old", "a", "b", "sub/c")
+        shell(f"chown {USER} top top/a; rm top/old; rm -r top", c.mount)
+        assert as_user(USER, f"cairn trash restore {top}/sub/c").returncode == 3
+        assert not top.exists()
+        done = as_user(USER, f"cairn trash restore {top}/a && cairn trash restore {top}")
+        assert done.returncode == 0 and names(top) == ["a", "b", "sub", "sub/c"], done
+
+        top = make(c.mount / "second", "old", "a", "b")
+        shell(f"rm second/old; rm -r second; {CAIRN} trash restore second/a", c.mount)
+        trash("restore", top)
+        assert names(top) == ["a", "b"]
+        shell(f"rm -r second; {CAIRN} trash restore second/a; rm -r second", c.mount)
+        trash("restore", top, "--id", candidates(top)[0])
+        trash("empty", top)
+        assert listed(top) == [] and names(top) == ["a"]
+
+
+def what_went_elsewhere_or_separately_is_reported():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "a", "b")
+        (top / "part").touch()
+        (top / "part").unlink()
+        shell(f"rm *; {CAIRN} trash restore a --to ../peek", top)
+        assert_fails(cairn("trash", "restore", top), 7, "another place")
+        assert candidates(top)
+        shell("""sqlite3 db '.dbconfig no_ckpt_on_close on' 'PRAGMA journal_mode = WAL' \\
+                 'CREATE TABLE t(n)'; rm db-*; rm db""", top)
+        assert_fails(cairn("trash", "restore", top / "db"), 7, "db-wal")
 
 
 def an_older_version_needs_its_id():
@@ -66,6 +101,16 @@ def the_entries_of_one_file_can_be_emptied():
         assert listed(top) == ["other"] and names(top) == ["secret"]
 
 
+def a_hard_link_is_restored_only_once():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "a")
+        for path in (top, top / "b"):
+            shell("ln -f a b; rm b", top)
+            trash("restore", path)
+            await_listing(top, [])
+            (top / "b").rename(top / f"{path.name}.moved")
+
+
 def a_file_that_is_still_open_is_named():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", "log")
@@ -91,5 +136,7 @@ def a_snapshot_restore_does_not_expose_a_file_in_a_recreated_directory():
 if __name__ == "__main__":
     main(a_restored_directory_leaves_the_trash_and_its_older_entries_stay,
          one_file_of_a_removed_tree_brings_its_directories, an_older_version_needs_its_id,
+         the_rest_of_a_tree_can_follow_or_be_emptied, what_went_elsewhere_or_separately_is_reported,
+         a_hard_link_is_restored_only_once,
          a_file_that_is_still_open_is_named, the_entries_of_one_file_can_be_emptied,
          a_snapshot_restore_does_not_expose_a_file_in_a_recreated_directory)

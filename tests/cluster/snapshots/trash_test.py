@@ -350,7 +350,7 @@ def open_and_linked_files_and_a_removal_that_was_interrupted():
             os.fsync(log.fileno())
             log.write(b"end")
             partial = cairn("trash", "restore", top)
-            assert partial.returncode == 7 and "top/log: a program is" in partial.stderr, partial
+            assert_fails(partial, 7, "top/log: a program or its mount is still writing it")
             assert "still writing" in cairn("trash", "restore", top / "log").stderr
         os.close(os.open(top, os.O_TMPFILE | os.O_WRONLY))
         wait_until(lambda: cairn("trash", "restore", top / "log").returncode == 0, 20, "the close")

@@ -309,6 +309,19 @@ def a_recreated_directory_exposes_no_named_file():
         assert done.returncode == 0 and (top / "sub/key").exists(), done
 
 
+def removals_that_another_mount_has_queued_are_undone():
+    with cluster(mounts=2, **SMALL) as c:
+        for number in range(10):
+            top = make(c.mounts[1] / f"top{number}", *(f"sub/{name}" for name in range(40)))
+            seen = c.mount / top.name
+            seen.stat()
+            with subprocess.Popen(["sh", "-c", f"read _; exec {CAIRN} trash restore {seen}"],
+                                  stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as restore:
+                for path in list((top / "sub").iterdir()):
+                    path.unlink()
+            assert restore.returncode == 0 and len(names(seen)) == 41
+
+
 def files_that_a_reader_closes_meanwhile_come_back():
     with cluster(mounts=2, **SMALL) as c:
         top = c.mount / "top"
@@ -336,4 +349,5 @@ if __name__ == "__main__":
          repositories_and_lock_files_are_not_skipped_silently,
          a_recreated_directory_exposes_no_named_file, saving_over_a_name_does_not_hide_its_deletion,
          a_running_database_is_not_split_from_its_log,
+         removals_that_another_mount_has_queued_are_undone,
          purged_and_emptied_files_are_reported, files_that_a_reader_closes_meanwhile_come_back)
