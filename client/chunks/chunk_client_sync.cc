@@ -149,6 +149,10 @@ SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration t
       file.NoteProgress();
     }
     if (outcome.status.ok()) continue;
+    // Another mount has removed the closed file. A restore from the trash syncs it by itself.
+    if (outcome.status.code() == ErrorCode::kTokenRefused && file.tokens().IsGone()) {
+      return {OkStatus(), {}, outcome.lost};
+    }
     if (!IsRetryable(outcome.status.code()) || !backoff.Sleep(deadline)) return outcome;
     PrepareRetry(file, {outcome.status, began, now}, deadline);
   }

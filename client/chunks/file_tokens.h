@@ -26,7 +26,7 @@ class FileTokens {
   struct Rights {
     Right read;
     Right write;
-    bool is_gone = false;  // The file was in a snapshot that is removed.
+    bool is_gone = false;  // The file, or its snapshot, was removed.
   };
 
   // Takes the token from the reply to an open(2) with these flags. It may be kDeferredToken.

@@ -10,7 +10,6 @@
 #include "common/backoff.h"
 #include "common/logging.h"
 #include "common/retry.h"
-#include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
 
@@ -113,9 +112,7 @@ void RenewTokens(MetadataClient& metadata, ChunkFile& file, BootTime began, Dead
         token.empty() ? OpenAgain(metadata, file, flags, right, deadline) : token;
     right.token = next.value_or("");
     if (!next && MayRetryUnchanged(next.error().code())) was_answered = false;
-    if (!next && next.error().code() == ErrorCode::kStaleHandle) {
-      tokens.is_gone = IsInSnapshot(file.id());
-    }
+    if (!next && next.error().code() == ErrorCode::kStaleHandle) tokens.is_gone = true;
   };
   if (renewed) {  // Otherwise an open would wait for the metaservers beyond the deadline.
     renew(tokens.read, (*renewed)[0], O_RDONLY);
