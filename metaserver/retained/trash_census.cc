@@ -12,6 +12,8 @@ namespace cairn {
 namespace {
 
 constexpr size_t kMaxVictimsOfShare = 50'000;
+// A file that would free less than a tenth of its size goes only when a disk is full.
+constexpr uint64_t kLeastFreedFraction = 10;
 constexpr int kMaxLayersMeasured = 256;
 // A tally must outlast the next urgent pass and the rest before it.
 constexpr Duration kShortestTallyLife = std::chrono::milliseconds(2500);
@@ -47,8 +49,10 @@ class TrashCensus {
   struct File {
     v1::TrashEntry entry;
     uint64_t stored_bytes = 0;
+    uint64_t allocated_bytes = 0;
     bool is_measured = true;
     bool is_protected = false;
+    bool is_shared = false;  // A snapshot or a live file sees some of its layers.
     TrashVictim victim;
   };
   struct Claim {
@@ -73,6 +77,7 @@ class TrashCensus {
     if (file.victim.entries.size() < kept->entries()) return;
 
     file.entry = *entry;
+    file.allocated_bytes = SummaryOf(kept->inode()).allocated_bytes;
     file.stored_bytes = kept->disk_bytes();
     files_.push_back(std::move(file));
     linked_.erase(entry->inode());
@@ -92,6 +97,7 @@ class TrashCensus {
       const size_t sharers = std::erase_if(others, [](const LayerViewer& viewer) {
         return viewer.user.kind == LayerUser::Kind::kTrash;
       });
+      files_.back().is_shared |= !others.empty();
       std::optional<LayerFold> prune = MakePrune(id, layer, others);
       if (!prune || sharers == 0) break;
       prunes_.push_back(*std::move(prune));
@@ -110,7 +116,9 @@ class TrashCensus {
       corrected.set_disk_bytes(bytes);
     }
     if (bytes == 0) return;
-    TrashShare& share = file.is_protected ? tally_.replaced : tally_.by_owner[file.entry.uid()];
+    const bool frees_little = file.is_shared && bytes < file.allocated_bytes / kLeastFreedFraction;
+    TrashShare& share =
+        file.is_protected || frees_little ? tally_.replaced : tally_.by_owner[file.entry.uid()];
     share.disk_bytes += bytes;
     if (share.oldest.size() < kMaxVictimsOfShare) share.oldest.push_back(std::move(file.victim));
   }

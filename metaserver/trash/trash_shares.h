@@ -25,7 +25,7 @@ struct TrashShare {
 
 struct TrashTally {
   std::map<uint32_t, TrashShare> by_owner;
-  TrashShare replaced;  // Protected entries.
+  TrashShare replaced;  // Protected entries, and files that free little.
   BootTime valid_until;
 };
 

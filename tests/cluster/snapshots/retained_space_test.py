@@ -142,7 +142,7 @@ def the_trash_purges_what_frees_space_from_whoever_holds_most():
         c.give_disks(250)
         top = c.mount / "top"
         top.mkdir()
-        for name in ("top/pinned", "thesis"):
+        for name in ("top/pinned", "top/grown", "thesis"):
             fill(c.mount / name, 8)
         os.chown(c.mount / "thesis", USER, USER)
         snapshot("create", top, "stays")
@@ -150,11 +150,14 @@ def the_trash_purges_what_frees_space_from_whoever_holds_most():
         run("rm", top / "pinned", c.mount / "thesis")
         snapshot("rm", c.mount, "goes")
         wait_until(lambda: held(c)["stored_bytes"] == 8 * MIB, 60, "the thesis to count")
+        write_at(top / "grown", 8 * MIB, b"more")
+        run("rm", top / "grown")
         for step in range(20):
             fill(c.mount / f"step{step}", 16)
             (c.mount / f"step{step}").unlink()
         left = listed(c.mount)
-        assert {"thesis", "top/pinned", "step19"} <= set(left) and "step0" not in left, left
+        assert {"thesis", "top/pinned", "top/grown", "step19"} <= set(left), left
+        assert "step0" not in left, left
 
         # With nothing left to free, a writer gets ENOSPC and does not wait for the trash.
         full = run("dd", "if=/dev/zero", f"of={c.mount}/all", "bs=1M", "conv=fsync", check=False)
