@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <filesystem>
 
 #include "common/mount_table.h"
@@ -50,6 +51,14 @@ Status CheckDirectory(const std::string& path, const LocalFile& file) {
 void UseClusterOf(const LocalFile& file, ClusterOptions& options) {
   if (!options.directory.empty() || !options.cluster.empty()) return;
   options.directory = DevDirectoryOfMount(file.mount_source);
+}
+
+std::string ResolveInRemovedDirectory(const std::string& path) {
+  std::error_code error;
+  const char* directory = std::getenv("PWD");  // NOLINT(concurrency-mt-unsafe)
+  if (path.empty() || directory == nullptr || !std::filesystem::current_path(error).empty())
+    return path;
+  return (std::filesystem::path(directory) / path).lexically_normal().string();
 }
 
 }  // namespace cairn

@@ -29,4 +29,7 @@ Status CheckDirectory(const std::string& path, const LocalFile& file);
 // A mount knows its cluster best: where the options name none, they name the file's from now on.
 void UseClusterOf(const LocalFile& file, ClusterOptions& options);
 
+// Makes the path absolute if the working directory was removed, which only the shell still knows.
+std::string ResolveInRemovedDirectory(const std::string& path);
+
 }  // namespace cairn

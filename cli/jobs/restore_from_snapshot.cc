@@ -320,6 +320,7 @@ void AddRestoreFromSnapshotVerb(CLI::App& snapshot, Action& chosen) {
   verb.add_flag("--replace", options->replace, "Give what is there another name");
   AddJobOptions(verb, options->job);
   verb.callback([&chosen, options] {
+    options->path = ResolveInRemovedDirectory(options->path);
     chosen = [options](const Console& console) {
       return RunRestoreFromSnapshot(*options, console);
     };

@@ -124,6 +124,7 @@ void AddSnapshotVersionsVerb(CLI::App& snapshot, Action& chosen) {
   verb.add_option("path", options->path, "A file below a mount, which may be deleted")->required();
   verb.add_flag("--json", options->json, "Answer in JSON");
   verb.callback([&chosen, options] {
+    options->path = ResolveInRemovedDirectory(options->path);
     chosen = [options](const Console& console) { return RunSnapshotVersions(*options, console); };
   });
 }

@@ -1,5 +1,4 @@
 // `cairn trash restore` (docs/operations/trash.md).
-#include <cstdlib>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -200,14 +199,6 @@ Status AddJournals(std::vector<PathUndo>& undos) {
     RETURN_IF_ERROR(AddJournalsOf(*scope, *database, planned, undos));
   }
   return OkStatus();
-}
-
-// Only the shell still knows the path of a working directory that was removed.
-std::string ResolveInRemovedDirectory(const std::string& path) {
-  std::error_code error;
-  const char* directory = std::getenv("PWD");  // NOLINT(concurrency-mt-unsafe)
-  if (directory == nullptr || !std::filesystem::current_path(error).empty()) return path;
-  return (std::filesystem::path(directory) / path).lexically_normal().string();
 }
 
 ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool json,

@@ -169,6 +169,7 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
     CLI::App& verb = *group.add_subcommand(name, help);
     verb.callback([&chosen, options, run] {
+      options->directory = ResolveInRemovedDirectory(options->directory);
       chosen = [options, run](const Console& console) { return run(*options, console); };
     });
     return verb;

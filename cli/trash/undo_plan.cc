@@ -287,6 +287,11 @@ class UndoPlanner {
         !tree_.HasTargetDirectory("")) {
       plan_.notes[""] = "it gets only what an earlier restore has left in the trash";
     }
+    if (criteria_.since_ms && tree_.is_live_directory) {
+      plan_.notes.try_emplace("",
+                              "--since does not know of deletions of which the trash has nothing, "
+                              "because it was off, or they have expired or were emptied");
+    }
     const bool is_whole = tree_.is_in_place && tree_.named_depth == 0;
     for (const v1::TrashGap& gap : tree_.gaps) {
       if (gap.cause() == v1::TrashGap::RESTORED_ELSEWHERE && !is_whole) continue;

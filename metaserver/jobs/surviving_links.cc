@@ -83,9 +83,12 @@ bool MayRelink(const SourceEntry& entry, const v1::TreeJobOrder& order,
                const MetadataTransaction& txn) {
   if (!order.relinks() || entry.survivor == InodeId()) return false;
   const Result<v1::InodeRecord> file = LoadInode(txn, entry.survivor);
+  // Whoever may restore two names of a file may have them linked, in however many jobs.
+  const bool is_restored =
+      order.has_trash() && entry.survivor.value != entry.inode.attributes().inode();
   return file && file->attributes().links() > 0 && file->attributes().links() < kMaxLinks &&
-         IsOwner(file->attributes(), order.caller()) && CheckNotFrozen(txn, *file).ok() &&
-         IsInExportOf(order, entry.survivor, txn) &&
+         (is_restored || IsOwner(file->attributes(), order.caller())) &&
+         CheckNotFrozen(txn, *file).ok() && IsInExportOf(order, entry.survivor, txn) &&
          NearestQuota(txn, InodeId(file->parent())) ==
              NearestQuota(txn, InodeId(order.directory()));
 }

@@ -137,20 +137,21 @@ void TrashReader::AddOriginsOf(InodeId restored) {
   }
 }
 
-Result<TrashReader::Scope> TrashReader::FindTreeOrFile(std::string_view path) {
+Result<TrashReader::Scope> TrashReader::FindTreeOrFile(std::string_view path, bool must_exist) {
   const Result<Directory> tree = FindTops(path, /*with_former=*/true);
-  if (tree) {
+  if (tree && tree->is_live) {
     AddOriginsOf(tree->inode);
     return Scope{v1::ListTrashRequest::TREE, ""};
   }
+  if (!tree && tree.error().code() != ErrorCode::kNotFound) return Fail(tree.error());
   const auto [above, name] = SplitOffLastName(path);
-  if (tree.error().code() != ErrorCode::kNotFound || !FindTops(above, /*with_former=*/true))
-    return Fail(tree.error());
-  for (const InodeId directory : tops_) {
-    if (!FindTrashedName(view_, directory, name).entries().empty())
-      return Scope{v1::ListTrashRequest::DIRECTORY, name};
-  }
-  return Fail(tree.error());
+  RETURN_IF_ERROR(FindTops(above, /*with_former=*/true));
+  if (tree) return Scope{v1::ListTrashRequest::TREE, name};
+  const auto has_name = [&, name = name](InodeId top) {
+    return !FindTrashedName(view_, top, name).entries().empty();
+  };
+  if (must_exist && std::ranges::none_of(tops_, has_name)) return Fail(tree.error());
+  return Scope{v1::ListTrashRequest::DIRECTORY, name};
 }
 
 // It climbs to a directory that is known, so it finds only what lies below the top.
@@ -370,7 +371,7 @@ Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& requ
 Result<v1::EmptyTrashResponse> TrashReader::PlanEmptying(const v1::EmptyTrashRequest& request,
                                                          const v1::Time& now,
                                                          v1::TrashCommand::Erase& erase) {
-  ASSIGN_OR_RETURN(const Scope scope, FindTreeOrFile(request.below()));
+  ASSIGN_OR_RETURN(const Scope scope, FindTreeOrFile(request.below(), request.cursor().empty()));
   const uint64_t now_ms = MillisecondsAfter(now);
   v1::EmptyTrashResponse response;
   const auto add = [&](InodeId directory, const Place&, const NameInTrash& name) {

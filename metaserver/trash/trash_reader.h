@@ -68,7 +68,7 @@ class TrashReader {
   // Returns the first of the tops.
   Result<Directory> FindTops(std::string_view path, bool with_former);
   void AddOriginsOf(InodeId restored);
-  Result<Scope> FindTreeOrFile(std::string_view path);
+  Result<Scope> FindTreeOrFile(std::string_view path, bool must_exist);
   Status AddDirectories(const Directory& parent, std::string_view name,
                         std::vector<Directory>& found) const;
   const Place* FindPlace(InodeId directory);

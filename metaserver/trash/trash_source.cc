@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/printable.h"
+#include "metaserver/books/name_rows.h"
 #include "metaserver/layers/file_layers.h"
 #include "metaserver/snapshots/snapshot_rows.h"
 #include "metaserver/trash/open_databases.h"
@@ -101,7 +102,7 @@ class TrashSource final : public TreeSource {
   Status CheckTopIsThere() const;
   bool MayCopy(const InodeToRestore& file) const;
   const v1::TrashEntry* Choose(InodeId parent, const v1::TrashedName& row) const;
-  bool IsLinkedAgain(std::string_view name, const v1::TrashEntry& entry) const;
+  bool IsLinkedAgain(InodeId parent, std::string_view name, const v1::InodeRecord& file) const;
   bool WasRestored(InodeId parent, std::string_view name, const v1::TrashEntry& entry) const;
   // Returns false when the directory has no more names.
   Result<bool> EraseSome(Position& at, size_t& left, MetadataTransaction& txn) const;
@@ -223,17 +224,28 @@ void TrashSource::NoteCopy(const SourceEntry& entry, InodeId copy, MetadataTrans
   txn.Put(TrashedInodeKey(InodeId(attributes.inode())), *kept);
 }
 
-bool TrashSource::IsLinkedAgain(std::string_view name, const v1::TrashEntry& entry) const {
-  const Result<v1::DentryRecord> now = LoadEntry(view_, InodeId(order_.directory()), name);
-  return order_.relinks() && now && now->inode() == entry.inode();
+bool TrashSource::IsLinkedAgain(InodeId parent, std::string_view name,
+                                const v1::InodeRecord& file) const {
+  if (!order_.relinks()) return false;
+  const auto has_link = [&](InodeId live) {
+    const Result<v1::DentryRecord> now = LoadEntry(view_, live, name);
+    return now && now->inode() == file.attributes().inode();
+  };
+  if (parent == directory()) return has_link(InodeId(order_.directory()));
+  const auto parents = FindAllParents(view_, file).value_or(std::vector<InodeId>());
+  return std::ranges::any_of(parents, [&](InodeId live) {
+    const Result<v1::InodeRecord> restored = LoadDirectory(view_, live);
+    return restored && std::ranges::count(restored->former_inodes(), parent.value) > 0 &&
+           has_link(live);
+  });
 }
 
 // In doubt the entry stays. A merge has left out the names that were taken.
 bool TrashSource::WasRestored(InodeId parent, std::string_view name,
                               const v1::TrashEntry& entry) const {
-  if (is_merge() && parent == directory() && IsLinkedAgain(name, entry)) return true;
   const Result<InodeToRestore> found = LoadInodeToRestore(view_, entry);
-  if (!found || found->is_live) return false;
+  if (!found) return false;
+  if (found->is_live) return IsLinkedAgain(parent, name, found->kept.inode());
   // Even a small file that is not cold may have had a writer when the job came to it.
   const v1::InodeRecord& inode = found->kept.inode();
   if (IsRegularFile(inode) && !IsCold(inode.file(), selection_.synced_era())) return false;
@@ -274,7 +286,7 @@ Result<bool> TrashSource::AfterAppearing(std::string& cursor, MetadataTransactio
     // A program may go on writing an open file, and only the entry keeps those bytes.
     const Result<InodeToRestore> found = LoadInodeToRestore(view_, *top_);
     if (RecordsDeletions(txn.state()) && found && found->is_live &&
-        !IsLinkedAgain(order_.name(), *top_))
+        !IsLinkedAgain(directory(), order_.name(), found->kept.inode()))
       return true;
     EraseTrashEntry(directory(), selection_.name(), top_->id(), fate(), txn);
     return true;

@@ -99,6 +99,8 @@ def the_entries_of_one_file_can_be_emptied():
         trash("empty", top / "secret")
         assert cairn("trash", "empty", top / "typo").returncode == 3
         assert listed(top) == ["other"] and names(top) == ["secret"]
+        shell(f"mkdir other; touch other/x; rm -r other; {CAIRN} trash empty other/", top)
+        assert listed(top) == []
 
 
 def a_hard_link_is_restored_only_once():
@@ -109,6 +111,31 @@ def a_hard_link_is_restored_only_once():
             trash("restore", path)
             await_listing(top, [])
             (top / "b").rename(top / f"{path.name}.moved")
+        shell(f"ln top/a outside; rm -r top; {CAIRN} trash restore top", c.mount)
+        await_listing(c.mount, [])
+
+        c.root.chmod(0o755)
+        shell("mkdir sub; chmod 777 . sub; echo 1 >x; ln x sub/y", top)
+        done = as_user(USER, f"cd {top} && rm x sub/y && cairn trash restore .")
+        assert done.returncode == 0 and (top / "x").samefile(top / "sub/y"), done
+
+
+def commands_work_in_a_removed_working_directory():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "a")
+        shown = shell(f"""{CAIRN} snapshot create . one; cd top; rm -r ../top; {CAIRN} trash ls
+                          {CAIRN} snapshot versions a; {CAIRN} snapshot restore . one""", c.mount)
+        assert "Deletion" in shown and names(top) == ["a"]
+
+
+def sync_ignores_a_file_that_another_mount_has_removed():
+    with cluster(mounts=2, **SMALL) as c:
+        for number in range(4):
+            # The pause lets the mount store the file and forget its token.
+            shell(f"""mkdir -p {number}/d; cd {number}/d; touch a b c; head -c 70000 /dev/zero >f
+                      sleep 2; ln f l; rm l; touch f""", c.mount)
+            run("rm", "-r", c.mounts[1] / f"{number}/d")
+        run(CAIRN, "sync", c.mount, timeout=20)
 
 
 def a_file_that_is_still_open_is_named():
@@ -137,6 +164,7 @@ if __name__ == "__main__":
     main(a_restored_directory_leaves_the_trash_and_its_older_entries_stay,
          one_file_of_a_removed_tree_brings_its_directories, an_older_version_needs_its_id,
          the_rest_of_a_tree_can_follow_or_be_emptied, what_went_elsewhere_or_separately_is_reported,
-         a_hard_link_is_restored_only_once,
+         a_hard_link_is_restored_only_once, commands_work_in_a_removed_working_directory,
+         sync_ignores_a_file_that_another_mount_has_removed,
          a_file_that_is_still_open_is_named, the_entries_of_one_file_can_be_emptied,
          a_snapshot_restore_does_not_expose_a_file_in_a_recreated_directory)

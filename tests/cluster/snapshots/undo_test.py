@@ -180,8 +180,8 @@ def purged_and_emptied_files_are_reported():
             causes = {os.path.basename(line["path"]): line["cause"]
                       for line in map(json.loads, partial.stdout.splitlines()) if "cause" in line}
             assert partial.returncode == 7 and len(causes) == 2, partial
-            assert "purged early" in causes["large"] and "2 entries" in causes["emptied"], causes
-        assert names(top) == ["emptied", "small"]
+            assert "purged early" in causes["large"] and "3 entries" in causes["top"], causes
+        assert names(top) == ["small"]
         c.cairn("fsck")
 
 
