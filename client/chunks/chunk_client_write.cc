@@ -277,6 +277,10 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
 
   void OnFullDisk(const Status& status) {
     client_->near_full_->HeardOfDisk();
+    // A chunkserver of 0.3 ignores `is_mapped`. Dropping these pages would lose SQLite's commits.
+    if (write_.keep == ChunkWrite::Keep::kMappedPages && file_->tokens().WritesAboveBase()) {
+      return OnOutage(status);
+    }
     // A write that follows `rm` gets one more try, when the disk has learned of the removal.
     const Duration pause = client_->near_full_->TimeUntilReleased();
     if (pause == Duration::zero() || deadline_.Left() <= pause ||

@@ -75,6 +75,11 @@ bool FileTokens::MayReadLocally(std::optional<uint64_t> generation) const {
   return !read_.has_bases && generation.value_or(UINT64_MAX) >= needed_generation_;
 }
 
+bool FileTokens::WritesAboveBase() const {
+  absl::MutexLock lock(&mu_);
+  return write_.has_bases;
+}
+
 bool FileTokens::IsGone() const {
   absl::MutexLock lock(&mu_);
   return rights_.is_gone;

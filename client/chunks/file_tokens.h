@@ -47,6 +47,8 @@ class FileTokens {
   bool IsReadOutdated() const;
   // Returns whether one chunk file has all that a read of this generation is to show.
   bool MayReadLocally(std::optional<uint64_t> generation = std::nullopt) const;
+  // Returns whether a snapshot or a clone shares blocks of the file, so that overwrites need space.
+  bool WritesAboveBase() const;
   bool IsGone() const;
 
   // Replaces the read or the write token, unless another one has replaced `old` meanwhile.
