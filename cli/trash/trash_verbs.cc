@@ -90,7 +90,8 @@ Result<ExitCode> ListTrash(const TrashOptions& options, const std::string& name,
   return ExitCode::kOk;
 }
 
-Result<ExitCode> RunTrashLs(const TrashOptions& options, const Console& console) {
+Result<ExitCode> RunTrashLs(TrashOptions options, const Console& console) {
+  options.directory = ResolveInRemovedDirectory(options.directory);
   Result<ExitCode> of_directory = ListTrash(options, "", console);
   const std::filesystem::path path = options.directory;
   if (of_directory || of_directory.error().code() != ErrorCode::kNotFound || !path.has_filename())
@@ -169,7 +170,6 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
     CLI::App& verb = *group.add_subcommand(name, help);
     verb.callback([&chosen, options, run] {
-      options->directory = ResolveInRemovedDirectory(options->directory);
       chosen = [options, run](const Console& console) { return run(*options, console); };
     });
     return verb;

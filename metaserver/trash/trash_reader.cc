@@ -132,8 +132,12 @@ void TrashReader::AddOriginsOf(InodeId restored) {
   const v1::InodeRecord live = LoadDirectory(view_, restored).value_or(v1::InodeRecord());
   for (const uint64_t former : live.former_inodes()) {
     const auto removed = FindTrashedInode(view_, InodeId(former));
-    if (removed && MayList({InodeId(former), removed->inode().attributes()}))
-      places_[InodeId(former)] = Place();
+    if (!removed || !MayList({InodeId(former), removed->inode().attributes()})) continue;
+    // After a restore from a snapshot, the trash may have the only copy of the newer files.
+    const v1::TrashedName row =
+        FindTrashedName(view_, InodeId(removed->inode().parent()), removed->inode().name());
+    const auto entry = std::ranges::find(row.entries(), former, &v1::TrashEntry::inode);
+    if (entry != row.entries().end() && entry->is_restored()) places_[InodeId(former)] = Place();
   }
 }
 
