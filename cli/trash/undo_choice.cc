@@ -233,7 +233,16 @@ class UndoChooser {
   }
 
   UndoChoice ChooseSince(uint64_t since_ms, const v1::TrashItem* top) {
-    KeepItems([&](const auto* item) { return item == top || item->removed_ms() >= since_ms; });
+    std::set<const v1::TrashItem*> with_top;  // A directory comes back whole, whatever the time.
+    for (const TrashDeletion& deletion : deletions_) {
+      if (!HasItem(deletion, top)) continue;
+      for (const v1::TrashItem* item : deletion.items) {
+        if (!deletion.is_guessed() || !IsJournalOrLock(item)) with_top.insert(item);
+      }
+    }
+    KeepItems([&](const auto* item) {
+      return item == top || with_top.contains(item) || item->removed_ms() >= since_ms;
+    });
     UndoChoice choice;
     for (const TrashDeletion& deletion : deletions_) {
       if (tree_.is_in_repository && deletion.newest().deletion().program().starts_with("git") &&
