@@ -103,6 +103,31 @@ def the_entries_of_one_file_can_be_emptied():
         assert listed(top) == []
 
 
+def emptying_spares_the_removed_tree_after_a_snapshot_restore():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "old")
+        shell(f"""{CAIRN} snapshot create . one; touch top/new; rm -r top
+                  {CAIRN} snapshot restore top one; {CAIRN} trash empty top""", c.mount)
+        assert "new" in listed(top)
+        c.root.chmod(0o755)
+        assert as_user(USER, "cairn trash empty", c.mount).returncode == 7
+
+
+def emptying_does_not_trust_an_inherited_working_directory():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "a")
+        shell(f"rm a; mkdir x; cd x; rmdir ../x; ! PWD={top} {CAIRN} trash empty", top)
+        assert "a" in listed(top)
+
+
+def a_directory_comes_back_whole_if_since_is_too_short():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "a", "sub/b")
+        run("rm", "-r", top)
+        trash("restore", top, "--since", "2099-01-01 00:00")
+        assert names(top) == ["a", "sub", "sub/b"]
+
+
 def a_hard_link_is_restored_only_once():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", "a")
@@ -131,9 +156,11 @@ def commands_work_in_a_removed_working_directory():
 def sync_ignores_a_file_that_another_mount_has_removed():
     with cluster(mounts=2, **SMALL) as c:
         for number in range(4):
-            # The pause lets the mount store the file and forget its token.
-            shell(f"""mkdir -p {number}/d; cd {number}/d; touch a b c; head -c 70000 /dev/zero >f
-                      sleep 2; ln f l; rm l; touch f""", c.mount)
+            top = make(c.mount / f"{number}/d", "a", "b", "c")
+            (top / "f").write_bytes(bytes(70000))
+            wait_until(lambda: len(c.chunk_files(1)) > number, 20, "the file to be stored")
+            # Under a delegation, the mount opens the unsynced file again without a token.
+            shell("for n in $(seq 30); do touch $n; ln f l; rm l; touch f; done", top)
             run("rm", "-r", c.mounts[1] / f"{number}/d")
         run(CAIRN, "sync", c.mount, timeout=20)
 
@@ -165,6 +192,9 @@ if __name__ == "__main__":
          one_file_of_a_removed_tree_brings_its_directories, an_older_version_needs_its_id,
          the_rest_of_a_tree_can_follow_or_be_emptied, what_went_elsewhere_or_separately_is_reported,
          a_hard_link_is_restored_only_once, commands_work_in_a_removed_working_directory,
+         emptying_spares_the_removed_tree_after_a_snapshot_restore,
+         emptying_does_not_trust_an_inherited_working_directory,
+         a_directory_comes_back_whole_if_since_is_too_short,
          sync_ignores_a_file_that_another_mount_has_removed,
          a_file_that_is_still_open_is_named, the_entries_of_one_file_can_be_emptied,
          a_snapshot_restore_does_not_expose_a_file_in_a_recreated_directory)
