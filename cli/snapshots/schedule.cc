@@ -92,6 +92,10 @@ Result<uint32_t> ChangeSchedule(const ScheduleOptions& options, const MountCalle
   if (MayMeanMonths(request.schedule())) {
     console.err << "cairn: warning: the unit m means minutes. Write mo for months.\n";
   }
+  if (!response.trouble().empty()) {
+    console.err << "cairn: warning: this schedule only prunes, and takes no snapshots: "
+                << response.trouble() << "\n";
+  }
   return response.unkept_snapshots();
 }
 

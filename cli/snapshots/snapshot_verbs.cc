@@ -86,8 +86,7 @@ Result<ExitCode> RunSnapshotRm(const TreeSnapshotOptions& options, const MountCa
     console.out << fmt::format("Removing {} would free {} on each copy, and {}.\n",
                                QuotedPath(request.name()), FormatBytes(bytes),
                                CountText(files, "file"));
-    console.out
-        << "Files that the trash or a clone shares may free more: see 'cairn snapshot ls --all'.\n";
+    console.out << "That includes what the trash keeps until the space is needed.\n";
   } else {
     console.out << fmt::format("{} is removed. Its room comes back in the background.\n",
                                QuotedPath(request.name()));

@@ -99,6 +99,7 @@ class RemovalPlanner {
     Fate fate;
     for (const LayerUser& user : users) {
       if (users.size() > kMostUsersWeighed || fate.staying.size() == 2) break;
+      if (user.kind == LayerUser::Kind::kTrash) continue;  // What only it holds counts as free.
       ASSIGN_OR_RETURN(const bool leaves, Leaves(user, depth));
       if (!leaves) fate.staying.push_back(user);
       if (leaves && !fate.first_leaving) fate.first_leaving = user;

@@ -216,6 +216,7 @@ Result<v1::ScheduleSnapshotsResponse> CompleteSchedule(const ReadView& view,
   }
   v1::ScheduleSnapshotsResponse response;
   response.set_unkept_snapshots(static_cast<uint32_t>(ChooseToPrune(snapshots, schedule).size()));
+  response.set_trouble(CheckMayTakeSnapshot(view, directory, schedule.uid()).message());
   return response;
 }
 

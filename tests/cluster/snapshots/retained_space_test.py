@@ -14,7 +14,7 @@ import threading
 from accounting.books_test import CAIRN, SMALL, USER, cairn
 from harness import cluster, main, run, sha256, wait_until
 from snapshots.restore_in_place_test import fits, snapshot
-from snapshots.trash_test import MIB, fill, free_mebibytes, held, listed, trash
+from snapshots.trash_test import MIB, as_user, fill, free_mebibytes, held, listed, trash
 
 FOLD_MIB = 32  # The bound in docs/operations/snapshots.md.
 INDEX_MIB = 4  # The index's log and journal grow meanwhile.
@@ -246,6 +246,8 @@ def a_write_right_after_snapshot_rm_gets_the_space():
             change(c.mount / "old")
             full = run("dd", "if=/dev/zero", f"of={c.mount}/f", "bs=1M", "conv=fsync", check=False)
             assert "No space left" in full.stderr, full
+            dry_run = json.loads(snapshot("rm", c.mount, "one", "--dry-run", "--json"))
+            assert 40 * MIB <= int(dry_run["freed_bytes"]) <= 48 * MIB, dry_run
             snapshot("rm", c.mount, "one")
             write_at(c.mount / "new", 0, bytes(8 * MIB))
 
@@ -393,6 +395,20 @@ def missed_snapshots_and_full_quotas_raise_events():
         assert events.count("QUOTA_FULL") == 1 and events.count("/top") == 2, events
 
 
+def a_schedule_under_a_later_quota_says_that_it_only_prunes():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        top = c.mount / "top"
+        top.mkdir()
+        os.chown(top, USER, USER)
+        schedule = f"cairn snapshot schedule {top} --every 1h --keep"
+        first = as_user(USER, schedule, "24h")
+        assert (first.returncode, first.stderr) == (0, ""), first
+        c.cairn("quota", "set", top, "--bytes", "2M")
+        shorter = as_user(USER, schedule, "2h")
+        assert shorter.returncode == 0 and "takes no snapshots" in shorter.stderr, shorter
+
+
 if __name__ == "__main__":
     main(removing_snapshots_at_90_percent_needs_bounded_space,
          appended_chunks_are_not_copied_and_unseen_blocks_are_freed,
@@ -408,4 +424,5 @@ if __name__ == "__main__":
          other_mapped_pages_wait_for_space_and_block_no_restore_forever,
          removing_a_snapshot_frees_space_while_its_writer_waits_for_that,
          a_busy_trash_does_not_delay_the_space_of_a_removed_snapshot,
-         missed_snapshots_and_full_quotas_raise_events)
+         missed_snapshots_and_full_quotas_raise_events,
+         a_schedule_under_a_later_quota_says_that_it_only_prunes)
