@@ -45,13 +45,24 @@ bool MayHoldMatches(const std::filesystem::path& directory, const std::filesyste
   return true;
 }
 
+// A directory that exists is meant literally, such as `photos [2026]`.
+size_t FindFirstWildcard(const std::string& path) {
+  size_t wildcard = path.find_first_of("*?[");
+  while (wildcard != std::string::npos) {
+    const size_t slash = path.find('/', wildcard);
+    if (slash == std::string::npos || !IsExistingDirectory(path.substr(0, slash))) break;
+    wildcard = path.find_first_of("*?[", slash);
+  }
+  return wildcard;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<UndoScope>> UndoScope::Fetch(const std::string& path,
                                                     const std::optional<std::string>& to) {
   auto scope = std::make_unique<UndoScope>();
   const Status loaded = scope->Load(path, to);
-  const size_t wildcard = path.find_first_of("*?[");
+  const size_t wildcard = FindFirstWildcard(path);
   const bool is_literal = scope->tree_.is_live_directory || !scope->tree_.items.empty();
   if (wildcard == std::string::npos || is_literal) {
     RETURN_IF_ERROR(loaded);

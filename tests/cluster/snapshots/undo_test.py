@@ -147,6 +147,7 @@ def a_user_restores_patterns_several_paths_and_into_recreated_directories():
         assert_fails(cairn("trash", "restore", top / "c.pdf", top / "never"), 3, "has no never")
         assert names(top) == ["a.tex", "b.tex"]
         succeeds("cd top; cairn trash restore c.pdf '[id]' tmp")
+        succeeds("cd top; rm '[id]/page'; cairn trash restore '[id]/p*'")
         assert names(top) == before
 
         succeeds("rm -r top; mkdir -p top/tmp; touch top/tmp/part; rm top/tmp/part")
