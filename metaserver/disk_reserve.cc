@@ -19,6 +19,13 @@ bool StoresAcceptedWrites(const v1::Command& command) {
   return command.extend().has_chunks();
 }
 
+// A database is read under locks, and a shorter retention frees space.
+bool IsNeededToReadOrFree(const v1::Command& command) {
+  const auto& steps = command.snapshot().steps();
+  return command.has_lock() || command.trash().has_set() ||
+         (steps.size() == 1 && steps[0].kind() == v1::SnapshotCommand::SCHEDULE);
+}
+
 }  // namespace
 
 DiskReserve::DiskReserve(std::function<Result<DiskSpace>()> look, const Ballast* ballast)
@@ -60,6 +67,7 @@ Status DiskReserve::Admit(const v1::Command& command) {
     if (space.available_bytes >= reserve / 4) return OkStatus();
     return {ErrorCode::kBusy, "writes wait for space on the metaserver's disk"};
   }
+  if (IsNeededToReadOrFree(command) && space.available_bytes >= reserve / 3) return OkStatus();
   const uint64_t needed = need == RoomNeeded::kAddsRows ? reserve : reserve / 2;
   if (space.available_bytes >= needed && !IsGivenUp()) return OkStatus();
   return Status::Error(ErrorCode::kNoSpace,

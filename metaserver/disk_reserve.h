@@ -23,7 +23,8 @@ class DiskReserve {
   // kNoSpace, with what is left: below the reserve whatever adds to the state is refused, below
   // half of it all that mounts ask for and that frees nothing. Looks at the disk a few times a
   // second at most. Writes that a mount has accepted may use another quarter. After that they get
-  // kBusy, because kNoSpace would make the mount drop them.
+  // kBusy, because kNoSpace would make the mount drop them. Locks and retention settings work down
+  // to a third of the reserve.
   Status Admit(const v1::Command& command);
   // Returns whether a mount would get a write lease.
   bool AdmitsNewWrites();

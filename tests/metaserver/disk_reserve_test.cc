@@ -120,5 +120,21 @@ TEST(DiskReserveTest, WhatTheBallastLeavesIsForThoseWhoRemoveSomething) {
   EXPECT_EQ(reserve.Writable().available_bytes, 0u);
 }
 
+TEST(DiskReserveTest, LocksAndRetentionsOutlastOtherChanges) {
+  const std::vector<v1::Command> commands = {
+      Make([](auto& command) { command.mutable_lock()->set_type(v1::LOCK_SHARED); }),
+      Make([](auto& command) { command.mutable_trash()->mutable_set(); }),
+      Make([](auto& command) {
+        auto& step = *command.mutable_snapshot()->add_steps();
+        step.set_kind(v1::SnapshotCommand::SCHEDULE);
+        step.mutable_schedule();
+      }),
+  };
+  for (const v1::Command& command : commands) {
+    EXPECT_THAT(Admit(86, command), IsOk()) << command.ShortDebugString();
+    EXPECT_THAT(Admit(85, command), StatusIs(ErrorCode::kNoSpace)) << command.ShortDebugString();
+  }
+}
+
 }  // namespace
 }  // namespace cairn
