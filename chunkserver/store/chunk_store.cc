@@ -221,7 +221,8 @@ class LocalChunkStore final : public ChunkStore {
   ChunkStoreCounters Counters() override {
     return {.checksum_errors = parts_.checksum_errors,
             .adopted_blocks = parts_.adopted_blocks,
-            .unswept_folders = parts_.unswept_folders};
+            .unswept_folders = parts_.unswept_folders,
+            .reclaimable_bytes = parts_.reclaimable_bytes};
   }
 
   Status Close() override {
@@ -255,10 +256,11 @@ class LocalChunkStore final : public ChunkStore {
   // Tries once more if there was no room and files that nobody needs could be deleted.
   template <typename Function>
   Status ChangeMakingRoom(ChunkId id, Function change) {
+    const bool had_reclaimable = parts_.reclaimable_bytes > 0;  // Another thread may free them.
     Status status = Change(id, change);
     if (status.code() != ErrorCode::kNoSpace) return status;
     ASSIGN_OR_RETURN(const size_t freed, Noted(FreeAsideIfShort(parts_)));
-    if (freed == 0 && parts_.files.DoomedCount() == 0) return status;
+    if (freed == 0 && !had_reclaimable && parts_.files.DoomedCount() == 0) return status;
     RETURN_IF_ERROR(parts_.health.Note(RemoveDoomedFiles(parts_)));
     return Change(id, change);
   }

@@ -174,6 +174,7 @@ struct ChunkStoreCounters {
   uint64_t checksum_errors = 0;  // blocks of settled chunks that did not match their CRC
   uint64_t adopted_blocks = 0;   // suspect blocks accepted as they are
   uint32_t unswept_folders = 0;  // They may still hold files without a row.
+  uint64_t reclaimable_bytes = 0;  // Estimated size of what recovery has put into aside/.
 };
 
 struct ChunkStoreOptions {

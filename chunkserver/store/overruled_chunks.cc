@@ -11,6 +11,7 @@ namespace cairn {
 namespace {
 
 constexpr size_t kAsideCopyBytes = size_t{256} << 10;
+constexpr size_t kAsideSampleFiles = 256;
 
 // This holds a little before the disk is 90 % full and gets no more groups, so that what recovery
 // keeps never holds up a repair.
@@ -45,6 +46,12 @@ Status WriteAsideCopy(StoreParts& parts, Chunk& chunk, const AsideFile& aside) {
   return CopyBytesTo(chunk, *copy);
 }
 
+Result<std::vector<AsideFile>> ListAsideOfRecovery(ChunkFiles& files) {
+  ASSIGN_OR_RETURN(std::vector<AsideFile> kept, files.ListAside());
+  std::erase_if(kept, [](const AsideFile& file) { return !file.by_recovery; });
+  return kept;
+}
+
 }  // namespace
 
 Status DropChunkAside(StoreParts& parts, Chunk& chunk) {
@@ -54,6 +61,7 @@ Status DropChunkAside(StoreParts& parts, Chunk& chunk) {
   if (!moved.has_value() && moved.error().code() != ErrorCode::kNoSpace) return moved.error();
   if (!moved.value_or(false)) return DropChunk(parts, chunk);
   parts.aside_may_hold_files = true;
+  parts.reclaimable_bytes += uint64_t{row->present_blocks} * kBlockSize;
   // The file has gone, so the store must not go on with its rows.
   RETURN_IF_ERROR(parts.health.Fatal(RemoveRows(parts, chunk, *row, /*sync=*/false)));
   parts.files.NoteMovedAway(chunk.id());
@@ -73,6 +81,7 @@ Status CopyChunkAside(StoreParts& parts, Chunk& chunk) {
     return OkStatus();
   }
   if (copied.ok()) {
+    parts.reclaimable_bytes += uint64_t{row->present_blocks} * kBlockSize;
     LOG_WARN("chunk kept before it is overwritten by another copy chunk={} pg={} file={}",
              chunk.id(), row->group, AsideFileName(aside));
   }
@@ -80,6 +89,7 @@ Status CopyChunkAside(StoreParts& parts, Chunk& chunk) {
 }
 
 Result<size_t> FreeAsideIfShort(StoreParts& parts) {
+  absl::MutexLock lock(&parts.aside_cleanup);
   if (!parts.aside_may_hold_files) return size_t{0};
   ASSIGN_OR_RETURN(const bool is_short, IsShortOfRoom(parts.files));
   if (!is_short) return size_t{0};
@@ -87,12 +97,12 @@ Result<size_t> FreeAsideIfShort(StoreParts& parts) {
   ASSIGN_OR_RETURN(const size_t deleted, FreeAsideIfShort(parts.files));
   ASSIGN_OR_RETURN(const bool is_still_short, IsShortOfRoom(parts.files));
   if (deleted > 0 || !is_still_short) parts.aside_may_hold_files = true;
+  if (deleted > 0) RETURN_IF_ERROR(MeasureAside(parts));
   return deleted;
 }
 
 Result<size_t> FreeAsideIfShort(ChunkFiles& files) {
-  ASSIGN_OR_RETURN(std::vector<AsideFile> kept, files.ListAside());
-  std::erase_if(kept, [](const AsideFile& file) { return !file.by_recovery; });
+  ASSIGN_OR_RETURN(std::vector<AsideFile> kept, ListAsideOfRecovery(files));
   std::stable_sort(kept.begin(), kept.end(),
                    [](const AsideFile& a, const AsideFile& b) { return a.seconds < b.seconds; });
   size_t deleted = 0;
@@ -104,6 +114,19 @@ Result<size_t> FreeAsideIfShort(ChunkFiles& files) {
   }
   if (deleted > 0) LOG_WARN("chunks that were set aside deleted to make room count={}", deleted);
   return deleted;
+}
+
+Status MeasureAside(StoreParts& parts) {
+  const uint64_t before = parts.reclaimable_bytes;
+  ASSIGN_OR_RETURN(const std::vector<AsideFile> kept, ListAsideOfRecovery(parts.files));
+  const size_t stride = 1 + kept.size() / kAsideSampleFiles;
+  uint64_t measured = 0;
+  for (size_t i = 0; i < kept.size(); i += stride) {
+    const auto file = parts.files.OpenAside(kept[i]);  // It may have been deleted since.
+    if (file) measured += (*file)->Size().value_or(0) * stride;
+  }
+  parts.reclaimable_bytes += measured - before;  // Keeps what was added meanwhile.
+  return OkStatus();
 }
 
 }  // namespace cairn

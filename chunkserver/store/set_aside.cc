@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "chunkserver/store/chunk_change.h"
+#include "chunkserver/store/overruled_chunks.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
 
@@ -110,6 +111,7 @@ Status RemoveOldAside(StoreParts& parts) {
   const Duration looked_at = parts.aside_looked_at.load();
   if (looked_at != Duration::zero() && now - looked_at < kAsideLookEvery) return OkStatus();
   parts.aside_looked_at = now;
+  absl::MutexLock lock(&parts.aside_cleanup);
   parts.aside_may_hold_files = false;
   ASSIGN_OR_RETURN(const std::vector<AsideFile> files, parts.files.ListAside());
   if (!files.empty()) parts.aside_may_hold_files = true;
@@ -121,7 +123,7 @@ Status RemoveOldAside(StoreParts& parts) {
     RETURN_IF_ERROR(removed);
     LOG_INFO("chunk set aside a day ago deleted chunk={}", file.id);
   }
-  return OkStatus();
+  return files.empty() && parts.reclaimable_bytes == 0 ? OkStatus() : MeasureAside(parts);
 }
 
 }  // namespace cairn

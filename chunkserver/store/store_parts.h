@@ -59,6 +59,8 @@ struct StoreParts {
   std::atomic<bool> has_unsynced_damage_rows{false};
   std::atomic<Duration> aside_looked_at{Duration::zero()};  // since boot
   std::atomic<bool> aside_may_hold_files{true};
+  absl::Mutex aside_cleanup;  // Held to delete or measure the files in aside/.
+  std::atomic<uint64_t> reclaimable_bytes{0};
 };
 
 // Counts, logs and records a block that does not match although nothing excuses it, once until it

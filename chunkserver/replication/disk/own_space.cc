@@ -77,10 +77,13 @@ OwnSpace::Room OwnSpace::Ask() {
     asked_ = now;
   }
   const Result<DiskSpace> space = store_.Space();
+  const uint64_t reclaimable_bytes = store_.Counters().reclaimable_bytes;
   absl::MutexLock lock(&mu_);
   if (space.has_value()) {
     const uint64_t kept = AdmissionReserve(*space) + kAdmittedUnseen - SumLoans(now);
-    const uint64_t by_bytes = space->available_bytes - std::min(space->available_bytes, kept);
+    uint64_t by_bytes = space->available_bytes - std::min(space->available_bytes, kept);
+    // The store deletes reclaimable files when a write needs their space, so the disk is not full.
+    if (by_bytes == 0 && space->available_bytes + reclaimable_bytes > kept) by_bytes = 1;
     const uint64_t by_inodes = BytesLeftByInodes(*space, InodeReserveOf(space->total_inodes));
     room_.available_bytes = std::min(by_bytes, by_inodes);
     room_.fold_bytes =

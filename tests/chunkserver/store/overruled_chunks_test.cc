@@ -120,5 +120,17 @@ TEST_F(OverruledChunksTest, RuleC11WhatARestoreSetAsideDoesNotGiveWay) {
   EXPECT_THAT(Kept(), testing::ElementsAre("r"));
 }
 
+TEST_F(OverruledChunksTest, TheirSizeIsReportedUntilTheyAreDeleted) {
+  ASSERT_OK(Fill(0, kBlockSize, 'a'));
+  ASSERT_OK(store_->DropAside(kChunk));
+  EXPECT_EQ(store_->Counters().reclaimable_bytes, kBlockSize);
+  KillAndOpen();
+  ASSERT_OK(SealAll());
+  EXPECT_EQ(store_->Counters().reclaimable_bytes, kBlockSize);
+  LeaveUntilOneIsDeleted(kTotalBytes / 20);
+  ASSERT_OK(SealAll());
+  EXPECT_EQ(store_->Counters().reclaimable_bytes, 0u);
+}
+
 }  // namespace
 }  // namespace cairn
