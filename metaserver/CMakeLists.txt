@@ -45,6 +45,7 @@ cairn_library(cairn_metadata
           snapshots/task_loop.cc snapshots/writer_pauses.cc
           trash/deletion_gaps.cc trash/displacement.cc trash/recreated_directories.cc trash/trash_selection.cc
           trash/trash_entries.cc trash/trash_handlers.cc trash/queued_removals.cc trash/trash_keeper.cc trash/trash_purger.cc
+          trash/space_forecast.cc
           trash/trash_reader.cc trash/trash_rows.cc trash/trash_source.cc trash/trash_steps.cc
   DEPS cairn_namespace_operations cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)
@@ -77,7 +78,7 @@ cairn_library(cairn_metacluster
           reclaim/fold_budget.cc retained/group_retirement.cc retained/layer_pruner.cc retained/layer_viewers.cc
           retained/paced_scan.cc retained/retained_space.cc retained/snapshot_space.cc retained/trash_census.cc
           search/layer_holders.cc
-          quotas/room_census.cc diagnosis/schedule_health.cc trash/full_disks.cc
+          quotas/room_census.cc diagnosis/schedule_health.cc trash/full_disks.cc group/space_handover.cc
   DEPS cairn_metadata cairn_health absl::strings)
 target_compile_definitions(cairn_metacluster PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # Saving and restoring the metadata.

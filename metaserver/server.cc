@@ -42,6 +42,7 @@
 #include "metaserver/frozen/leader_query.h"
 #include "metaserver/group/metaserver_address.h"
 #include "metaserver/group/metaserver_group.h"
+#include "metaserver/group/space_handover.h"
 #include "metaserver/group/successor_watch.h"
 #include "metaserver/jobs/tree_job_runner.h"
 #include "metaserver/locks/lock_release.h"
@@ -156,6 +157,10 @@ class RunningMetaserver final : public Metaserver {
   std::string HttpListen() const;
   void Observe();
   void GuardMetadata();
+  Result<v1::ListMetaserversResponse> AskMember(const std::string& address);
+  bool LeadsWithoutSpace() {
+    return state_->Serves() && IsShortOfSpaceToLead(reserve_->Writable());
+  }
   void WatchForSuccessor();
   void Retire(const std::string& successor);
   Status Listen(const MetaserverConfig& config);
@@ -625,26 +630,32 @@ void RunningMetaserver::GuardMetadata() {
   MetadataGuard& guard = membership_->metadata_guard();
   const raft::CoreStatus core = node_->Describe().core;
   if (core.leader != ServerId()) guard.NoteLeader();
-  if (MissesMember(core)) successor_watch_.TickWithin(kLookForSuccessor);
+  if (MissesMember(core) || LeadsWithoutSpace()) successor_watch_.TickWithin(kLookForSuccessor);
   (void)guard.Tick().ok();  // The next tick tries again.
 }
 
-// The watch sleeps while the group is whole. GuardMetadata() wakes it when a member is missed.
+Result<v1::ListMetaserversResponse> RunningMetaserver::AskMember(const std::string& address) {
+  ChannelOptions options;
+  options.hello = MakeHello();
+  options.tls = tls_;
+  options.faults = &faults_;
+  options.connect_timeout = kRaftConnect;
+  return FetchMetaserverView(address, std::move(options), channels_->poller());
+}
+
+// The watch sleeps while the group is whole. GuardMetadata() wakes it when a member is missed, or
+// when the leader's disk is nearly full.
 void RunningMetaserver::WatchForSuccessor() {
-  SuccessorWatch watch([this](const std::string& address) {
-    ChannelOptions options;
-    options.hello = MakeHello();
-    options.tls = tls_;
-    options.faults = &faults_;
-    options.connect_timeout = kRaftConnect;
-    return FetchMetaserverView(address, std::move(options), channels_->poller());
-  });
+  SuccessorWatch watch([this](const std::string& address) { return AskMember(address); });
   membership_->metadata_guard().SetMemberUnseen(true);
   successor_watch_.Start("successor-watch", std::chrono::hours(1), [this, watch]() mutable {
     const RaftNodeStatus status = node_->Describe();
     const std::string successor = watch.FindSuccessor(directory_->identity().cluster_id, status);
     membership_->metadata_guard().SetMemberUnseen(!watch.has_seen_all());
     if (!successor.empty()) Retire(successor);
+    if (LeadsWithoutSpace()) {
+      HandOverForSpace(*node_, [this](const std::string& address) { return AskMember(address); });
+    }
     if (!watch.has_seen_all() || MissesMember(status.core)) {
       successor_watch_.TickWithin(kLookForSuccessor);
     }

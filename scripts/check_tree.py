@@ -136,6 +136,7 @@ COVERED_BY = {
         "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/retained/group_retirement.cc": "tests/cluster/snapshots/retained_space_test.py",
     "metaserver/retained/paced_scan.cc": "tests/cluster/snapshots/retained_space_test.py",
+    "metaserver/trash/space_forecast.cc": "tests/metaserver/trash/trash_purger_test.cc",
     "metaserver/retained/retained_space.cc": "tests/cluster/snapshots/retained_space_test.py",
     "metaserver/retained/snapshot_space.cc": "tests/cluster/snapshots/retained_space_test.py",
     "metaserver/retained/trash_census.cc": "tests/cluster/snapshots/retained_space_test.py",

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/disk_room.h"
-#include "metaserver/layers/layer_rows.h"
 #include "metaserver/layers/layer_steps.h"
 #include "metaserver/trash/trash_rows.h"
 #include "metaserver/trash/trash_steps.h"
@@ -13,20 +12,8 @@
 namespace cairn {
 namespace {
 
-// The disks tell their room within this time after chunks have gone.
-constexpr Duration kDisksTellRoomWithin = std::chrono::milliseconds(1500);
-// Released bytes count as free for so long when the leader decides whether more has to go,
-constexpr Duration kReleaseCountsFor = std::chrono::seconds(10);
-// and writers to full disks wait for them at most so long.
-constexpr Duration kReleaseIsAwaitedFor = std::chrono::seconds(60);
-// Writers to full disks wait for the space of a removed snapshot. It may free nothing, so a series
-// of removals is interrupted, and they get ENOSPC before they time out.
-constexpr Duration kSnapshotWait = std::chrono::seconds(10);
-constexpr Duration kMaxSnapshotWait = std::chrono::seconds(20);
-constexpr Duration kPauseBetweenSnapshotWaits = std::chrono::seconds(3);
-// A smaller purge hardly ends the shortage of a full disk.
-constexpr uint64_t kMinAwaitedBytes = 1u << 20;
-constexpr int kMaxMarksExamined = 1000;
+// Writers wait this long for a full disk that should free space by itself.
+constexpr Duration kTransientShortageWait = std::chrono::seconds(15);
 // A shortage on the leader's disk must last this long, because other programs may share the disk.
 constexpr Duration kMetadataGrace = std::chrono::minutes(10);
 constexpr Duration kFullMetadataGrace = std::chrono::minutes(1);
@@ -45,82 +32,32 @@ bool IsTrashDue(const v1::TrashBooks& trash, uint64_t clock_ms) {
   return is_due(trash.small()) || is_due(trash.large());
 }
 
-// Writers must not wait for a fold that waits for them.
-bool IsCollectorBusy(const ReadView& view) {
-  bool has_any = false;
-  int seen = 0;
-  const auto note = [&](std::string_view key, std::string_view) {
-    has_any = !AwaitsFreeze(view, InodeId(schema::KeyNumber(key.substr(kLayerMarkPrefix.size()))));
-    return !has_any && ++seen < kMaxMarksExamined;
-  };
-  return !view.Scan(kLayerMarkPrefix, kLayerMarkPrefix, note).ok() || has_any;
-}
-
-bool RemovesAllocatedBytes(const ChangeSet& changes) {
-  return changes.removal && std::ranges::any_of(changes.inodes, [](const InodeChange& change) {
-           return change.before && change.before->allocated_bytes > 0;
-         });
-}
-
-// The hidden snapshot of a job does not change its directory.
-bool RemovesVisibleSnapshot(const ReplicatedState::AppliedCommand& applied) {
-  const auto removes = [](const auto& step) { return step.kind() == v1::SnapshotCommand::REMOVE; };
-  const auto changes_inode = [](const ChangeSet& changes) { return !changes.inodes.empty(); };
-  return std::ranges::any_of(applied.command.snapshot().steps(), removes) &&
-         std::ranges::any_of(applied.changes, changes_inode);
-}
-
 }  // namespace
 
-TrashPurger::TrashPurger(Parts parts) : parts_(std::move(parts)) {
-  parts_.state.Subscribe([this](const auto& applied) { Follow(applied); });
+TrashPurger::TrashPurger(Parts parts)
+    : parts_(std::move(parts)), forecast_(parts_.clock, parts_.tell_room) {
+  parts_.state.Subscribe([this](const auto& applied) { forecast_.Follow(applied); });
 }
 
-// A full disk should hear of a removal with its next heartbeat, and not wait for the next tick.
-void TrashPurger::Follow(const ReplicatedState::AppliedCommand& applied) {
-  if (RemovesVisibleSnapshot(applied)) AwaitSnapshotSpace();
-  const v1::TrashSums& purged = applied.outcome.purged();
-  const bool is_first =
-      awaits_large_ && std::ranges::any_of(applied.changes, RemovesAllocatedBytes);
-  if (!is_first && purged.bytes() == 0) return;
-  absl::MutexLock lock(&mu_);
-  released_bytes_ += purged.disk_bytes();
-  last_release_ = last_busy_ = parts_.clock.Now();
-  if (purged.disk_bytes() >= kMinAwaitedBytes) awaits_disks_ = true;
-  if (awaits_large_.exchange(false)) parts_.tell_room(0);
-}
-
-void TrashPurger::AwaitSnapshotSpace() {
+SpaceShortage TrashPurger::MeasureShortage() {
+  SpaceShortage shortage = parts_.state.Serves() ? parts_.shortage() : SpaceShortage();
   absl::MutexLock lock(&mu_);
   const BootTime now = parts_.clock.Now();
-  if (now >= snapshot_wait_end_ + kPauseBetweenSnapshotWaits) {
-    snapshot_wait_limit_ = now + kMaxSnapshotWait;
+  if (shortage.transient_bytes == 0) {
+    transient_since_.reset();
+  } else if (!transient_since_) {
+    transient_since_ = now;
+  } else if (now - *transient_since_ >= kTransientShortageWait) {
+    shortage.urgent_bytes += std::exchange(shortage.transient_bytes, 0);
+    shortage.excess_bytes = std::max(shortage.excess_bytes, shortage.urgent_bytes);
   }
-  snapshot_wait_end_ = std::min(now + kSnapshotWait, snapshot_wait_limit_);
-  if (!has_told_room_ && now < snapshot_wait_end_) parts_.tell_room(0);
+  return shortage;
 }
 
-// The bytes count as free a tick later, when no disk would refuse a write for good any more.
-void TrashPurger::TellRoom(const ReadView& view, const v1::TrashBooks& trash) {
-  absl::MutexLock lock(&mu_);
-  const BootTime now = parts_.clock.Now();
-  if (last_release_ && IsCollectorBusy(view)) last_busy_ = now;
-  if (last_release_ &&
-      (now - last_busy_ > kDisksTellRoomWithin || now - *last_release_ > kReleaseIsAwaitedFor)) {
-    last_release_.reset();
-  }
-  if (!last_release_ || now - *last_release_ > kReleaseCountsFor) released_bytes_ = 0;
-  // A busy disk needs longer to free the space.
-  awaits_disks_ = awaits_disks_ && now - last_busy_ <= kReleaseCountsFor && parts_.state.Serves() &&
-                  parts_.shortage().urgent_bytes > 0;
+bool TrashPurger::CanFreeChunks(const v1::TrashBooks& trash) const {
   const bool frees_nothing =
-      is_fair_ && trash.sums().disk_bytes() == 0 && parts_.shares->IsExhausted(now);
-  const bool has_room = (trash.large().rows() > 0 && !frees_nothing) || last_release_.has_value() ||
-                        awaits_disks_ || now < snapshot_wait_end_;
-  const uint64_t bytes = has_told_room_ ? trash.sums().disk_bytes() + released_bytes_ : 0;
-  parts_.tell_room(has_room ? std::optional(bytes) : std::nullopt);
-  has_told_room_ = has_room;
-  awaits_large_ = !has_room && IsTrashInUse(trash);
+      is_fair_ && trash.sums().disk_bytes() == 0 && parts_.shares->IsExhausted(parts_.clock.Now());
+  return trash.large().rows() > 0 && !frees_nothing;
 }
 
 void TrashPurger::Tick() {
@@ -128,7 +65,11 @@ void TrashPurger::Tick() {
   const Result<v1::StateRecord> state = LoadState(*view);
   if (!state) return;
   is_fair_ = parts_.shares != nullptr && state->cluster_version() >= kRetainedSpaceClusterVersion;
-  TellRoom(*view, state->books().trash());
+  const v1::TrashBooks& trash = state->books().trash();
+  const SpaceShortage shortage = MeasureShortage();
+  forecast_.Tick(*view, trash,
+                 {.can_free_more = CanFreeChunks(trash) || shortage.transient_bytes > 0,
+                  .has_full_disk = shortage.urgent_bytes > 0});
   if (!state->books().has_trash()) return;
   if (!parts_.state.Serves()) {
     absl::MutexLock lock(&mu_);
@@ -136,7 +77,7 @@ void TrashPurger::Tick() {
     return;
   }
   if (state->has_restore() || is_purging_) return;
-  std::optional<v1::TrashCommand::Purge> purge = Plan(state->books().trash());
+  std::optional<v1::TrashCommand::Purge> purge = Plan(trash, shortage);
   if (purge && !is_purging_.exchange(true)) Propose(*std::move(purge));
 }
 
@@ -163,25 +104,25 @@ std::string TrashPurger::FindTrouble() {
 
 // A shortage counts when two ticks have seen it, because the planner needs a moment to find out
 // that writes can pass a full disk by.
-void TrashPurger::PlanForDisks(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge) {
-  const SpaceShortage shortage = trash.large().rows() == 0 ? SpaceShortage() : parts_.shortage();
+void TrashPurger::PlanForDisks(const SpaceShortage& shortage, v1::TrashCommand::Purge& purge) {
+  const uint64_t released = forecast_.released_bytes();
   const uint64_t seen = shortage.excess_bytes;
   if (is_fair_ && seen > 0) parts_.recount();
   const uint64_t excess = std::exchange(was_short_, seen > 0) ? seen : 0;
-  if (excess <= released_bytes_) return;
+  if (excess <= released) return;
   if (is_fair_) {
-    const uint64_t urgent = std::max(shortage.urgent_bytes, released_bytes_) - released_bytes_;
-    parts_.shares->Take(excess - released_bytes_, urgent, parts_.clock.Now(), purge);
+    const uint64_t urgent = std::max(shortage.urgent_bytes, released) - released;
+    parts_.shares->Take(excess - released, urgent, parts_.clock.Now(), purge);
     if (purge.victims().empty()) return;
   }
   last_early_purge_ = parts_.clock.Now();
-  purge.set_disk_bytes(excess - released_bytes_);
+  purge.set_disk_bytes(excess - released);
   purge.set_event("disk space is low, so large files are purged from the trash early");
 }
 
 // With less than twice its reserve left, the leader drops a tenth at a time. Nearer to the reserve
-// it drops all and keeps nothing more, so that removals free room. A full disk stops keeping at
-// once, and all else waits for the grace period.
+// it drops all and keeps nothing more, so that removals free room. Both wait for the grace
+// period, in which another member may take the lead.
 void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge) {
   const DiskSpace room = parts_.metadata_room();
   const uint64_t reserve = MetadataReserveOf(room.total_bytes);
@@ -197,7 +138,9 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
     entries_before_shortage_ = entries;
   }
   // The trash itself must not fill the disk meanwhile.
-  const bool has_grown = entries > entries_before_shortage_ + reserve / 2 / kBytesOfInlineEntry;
+  const uint64_t growth =
+      (entries - std::min(entries, entries_before_shortage_)) * kBytesOfInlineEntry;
+  const bool has_grown = growth > reserve / 2;
   const bool is_full = room.available_bytes == 0;
   const bool has_lasted =
       has_grown || now - *metadata_short_since_ >= (is_full ? kFullMetadataGrace : kMetadataGrace);
@@ -209,7 +152,8 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
     purge.set_entries(std::min<uint64_t>(entries, std::max(entries / 10, kTrashEntriesPerPurge)));
   }
   if (purge.entries() > 0) last_metadata_purge_ = now;
-  if ((is_full || drops_all) && !trash.is_suspended() && IsTrashInUse(trash)) {
+  const bool stops_keeping = drops_all || (is_full && growth > reserve / 16);
+  if (stops_keeping && !trash.is_suspended() && IsTrashInUse(trash)) {
     purge.set_suspend(true);
     next_event_ = BootTime();
     purge.set_event(
@@ -220,10 +164,11 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
   }
 }
 
-std::optional<v1::TrashCommand::Purge> TrashPurger::Plan(const v1::TrashBooks& trash) {
+std::optional<v1::TrashCommand::Purge> TrashPurger::Plan(const v1::TrashBooks& trash,
+                                                         const SpaceShortage& shortage) {
   v1::TrashCommand::Purge purge;
   absl::MutexLock lock(&mu_);
-  PlanForDisks(trash, purge);
+  PlanForDisks(trash.large().rows() == 0 ? SpaceShortage() : shortage, purge);
   PlanForMetadata(trash, purge);
   const bool gives_way = !purge.event().empty();
   const BootTime now = parts_.clock.Now();

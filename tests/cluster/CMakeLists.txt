@@ -223,6 +223,7 @@ cairn_cluster_test(restore_in_place ci 2)
 cairn_cluster_test(retained_space_quick ci 2 SCRIPT retained_space CASES
   appended_chunks_are_not_copied_and_unseen_blocks_are_freed)
 cairn_cluster_test(retained_space full 3)
+cairn_cluster_test(transient_shortage full 3)
 
 # storage/
 cairn_cluster_test(ailing full 1)

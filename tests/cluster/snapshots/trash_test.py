@@ -242,7 +242,7 @@ def a_full_metaserver_removes_and_keeps_nothing():
         assert listed(c.mount) == ["before"]
         run(CAIRN, "snapshot", "create", c.mount, "one")
         with filled_up(os.environ["CAIRN_TEST_ROOT"], c.pid("meta1")):
-            wait_until(lambda: not listed(c.mount), 10, "the trash to give way")
+            wait_until(lambda: not listed(c.mount), 70, "the trash to give way after a minute")
             (c.mount / "during").unlink()
             assert_fails(cairn("snapshot", "create", c.mount, "two"), 1, "metaserver's disk")
             run(CAIRN, "snapshot", "rm", c.mount, "one")

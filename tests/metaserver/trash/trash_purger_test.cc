@@ -42,19 +42,21 @@ class TrashPurgerTest : public ::testing::Test {
   std::vector<LogEntry> log_;
   uint64_t excess_bytes_ = 0;
   uint64_t urgent_bytes_ = 0;
+  uint64_t transient_bytes_ = 0;
   uint64_t disk_bytes_ = kDiskBytes;
   uint64_t metadata_bytes_ = kDiskBytes;
   std::optional<uint64_t> room_;
   MemoryMetaserver leader_{log_, clock_, Term(1), nullptr, {.trash_seconds = 3600}};
-  TrashPurger purger_{{leader_.state(), clock_,
-                       [this] { return SpaceShortage{excess_bytes_, urgent_bytes_}; },
-                       [this] {
-                         DiskSpace space;
-                         space.total_bytes = disk_bytes_;
-                         space.available_bytes = metadata_bytes_;
-                         return space;
-                       },
-                       [this](std::optional<uint64_t> bytes) { room_ = bytes; }}};
+  TrashPurger purger_{
+      {leader_.state(), clock_,
+       [this] { return SpaceShortage{excess_bytes_, urgent_bytes_, false, transient_bytes_}; },
+       [this] {
+         DiskSpace space;
+         space.total_bytes = disk_bytes_;
+         space.available_bytes = metadata_bytes_;
+         return space;
+       },
+       [this](std::optional<uint64_t> bytes) { room_ = bytes; }}};
 };
 
 TEST_F(TrashPurgerTest, OneTickPurgesAllThatIsDueAndAnEmptyTrashCostsNoLogEntry) {
@@ -100,6 +102,7 @@ TEST_F(TrashPurgerTest, WritersWaitForADiskThatIsSlowToFreeTheSpace) {
 }
 
 TEST_F(TrashPurgerTest, ASeriesOfRemovedSnapshotsDoesNotMakeWritersWaitForever) {
+  urgent_bytes_ = 4096;
   std::vector<bool> waits;
   for (int round = 0; round < 6; ++round) {
     v1::Command command;
@@ -133,9 +136,10 @@ TEST_F(TrashPurgerTest, ALeaderNearItsReserveKeepsNothingUntilItHasRoomAgain) {
   MakeAndRemove("before");
   metadata_bytes_ = 0;
   purger_.Tick();
-  MakeAndRemove("during");
-  EXPECT_EQ(Entries(), 1u);
+  MakeAndRemove("in the grace period");
+  EXPECT_EQ(Entries(), 2u);
   TickAfter(std::chrono::minutes(1));
+  MakeAndRemove("during");
   EXPECT_EQ(Entries(), 0u);
   metadata_bytes_ = kLargestMetadataReserve;
   purger_.Tick();
@@ -165,6 +169,27 @@ TEST_F(TrashPurgerTest, ATrashThatFillsTheLeadersDiskItselfGetsNoGrace) {
   for (int i = 0; i < 6; ++i) MakeAndRemove(std::to_string(i));
   TickAfter(std::chrono::seconds(1));
   EXPECT_EQ(Entries(), 0u);
+}
+
+TEST_F(TrashPurgerTest, AFullLeaderKeepsFewNewEntriesInTheGracePeriod) {
+  disk_bytes_ = 1u << 20;
+  metadata_bytes_ = 0;
+  for (const char* name : {"first", "second"}) {
+    TickAfter(std::chrono::seconds(1));
+    MakeAndRemove(name);
+  }
+  EXPECT_EQ(Entries(), 1u);
+}
+
+TEST_F(TrashPurgerTest, ADiskThatShouldFreeSpaceByItselfHasALimitedTime) {
+  transient_bytes_ = 4096;
+  purger_.Tick();
+  EXPECT_TRUE(room_);
+  MakeAndRemove("large", 4096);
+  for (int tick = 0; tick < 14; ++tick) TickAfter(std::chrono::seconds(1));
+  EXPECT_EQ(LargeFiles(), 1u);
+  for (int tick = 0; tick < 2; ++tick) TickAfter(std::chrono::seconds(1));
+  EXPECT_EQ(LargeFiles(), 0u);
 }
 
 }  // namespace

@@ -1,0 +1,95 @@
+"""A shortage that the cluster can end by other means costs no trash entry and fails no write."""
+
+import os
+import time
+
+from accounting.books_test import CAIRN, SMALL
+from harness import cluster, main, run, wait_until
+from snapshots.retained_space_test import stored_mib, write_at
+from snapshots.trash_test import MIB, fill, free_mebibytes, trash
+from storage.near_full_test import filled_up
+
+PURGE_SECONDS = 6  # The leader reacts to a shortage within this time.
+THESIS = b"thesis\n" * 100_000
+
+
+def remove_thesis(path):
+    write_at(path, 0, THESIS)
+    path.unlink()
+    run(CAIRN, "sync", path.parent)
+
+
+def assert_restorable(path):
+    trash("restore", path)
+    assert path.read_bytes() == THESIS
+
+
+def chunks_deleted_during_an_outage_do_not_displace_the_trash():
+    """On a smaller disk, aside/ would give way before the trash does."""
+    with cluster(meta=1) as c:
+        c.give_disks(1400)
+        capacity = wait_until(lambda: free_mebibytes(c.mount), 20, "df to know the space")
+        third = capacity // 3
+        fill(c.mount / "ballast", int(capacity * 0.75) - third)
+        fill(c.mount / "old", third)
+        remove_thesis(c.mount / "thesis")
+        c.kill("chunk", 2)
+        (c.mount / "old").unlink()
+        trash("empty", c.mount / "old")
+        wait_until(lambda: stored_mib(c) < capacity * 0.45, 60, "the old chunks to go")
+        fill(c.mount / "new", third)
+        c.start("chunk", 2)
+        c.wait_healthy(ignore=["TRASH_PURGED_EARLY"])
+        end = time.monotonic() + PURGE_SECONDS
+        while time.monotonic() < end:
+            assert "TRASH_PURGED_EARLY" not in c.health_codes()
+        assert os.listdir(c.directory / "chunk2/aside")
+        assert_restorable(c.mount / "thesis")
+        write_at(c.mount / "rest", 0, b"x" * (capacity // 5 * MIB))
+
+
+def a_leader_with_a_full_disk_lets_another_member_lead():
+    with cluster(meta=3, chunkservers=1, copies=1) as c:
+        c.give_disks(600, "meta*")
+        remove_thesis(c.mount / "before")
+        leader = c.leader()
+        space = os.statvfs(c.directory / f"meta{leader}")
+        run("fallocate", "-l", space.f_bavail * space.f_frsize - 12 * MIB,
+            c.directory / f"meta{leader}/filler")
+        wait_until(lambda: c.leader() != leader, 20, "another leader")
+        remove_thesis(c.mount / "after")
+        assert "META_FULL" in c.health_codes()
+        assert_restorable(c.mount / "before")
+        assert_restorable(c.mount / "after")
+
+
+def a_database_is_readable_while_the_metaservers_disk_is_full():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c:
+        c.give_disks(600, "meta1")
+        run("sqlite3", c.mount / "db", "create table t(x); insert into t values (7)")
+        with filled_up(c.directory / "meta1", c.pid("meta1")):
+            wait_until(lambda: "META_FULL" in c.health_codes(), 10, "health to say so")
+            assert run("sqlite3", c.mounts[1] / "db", "select * from t").stdout == "7\n"
+            trash("set", c.mount, "--keep", "off")
+
+
+def a_write_gets_the_space_that_bypasses_the_trash():
+    with cluster(trash="off", **SMALL) as c:
+        c.give_disks(200)
+        old = c.mount / "old"
+        write_at(old, 0, b"x" * (40 * MIB))
+        c.stop("chunk", 1)  # Seals the chunks, whose space then returns more slowly.
+        c.start("chunk", 1)
+        for number, free in enumerate([lambda: os.truncate(old, 16 * MIB), old.unlink]):
+            full = run("dd", "if=/dev/zero", f"of={c.mount}/all{number}", "bs=1M", "conv=fsync",
+                       check=False)
+            assert "No space left" in full.stderr, full
+            free()
+            write_at(c.mount / f"new{number}", 0, bytes(2 * MIB))
+
+
+if __name__ == "__main__":
+    main(chunks_deleted_during_an_outage_do_not_displace_the_trash,
+         a_leader_with_a_full_disk_lets_another_member_lead,
+         a_database_is_readable_while_the_metaservers_disk_is_full,
+         a_write_gets_the_space_that_bypasses_the_trash)
