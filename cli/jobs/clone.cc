@@ -3,6 +3,7 @@
 #include <string>
 
 #include "cli/jobs/job_wait.h"
+#include "cli/jobs/restored_journals.h"
 #include "common/hash.h"
 #include "common/printable.h"
 
@@ -27,6 +28,12 @@ Result<ExitCode> RunCloneVerb(const CloneOptions& options, const Console& consol
                 Printable(options.target));
   }
   ASSIGN_OR_RETURN(const MountCaller mount, OpenAboveBoth(request));
+  for (const std::string& suffix : FindJournals(options.source)) {
+    console.err << fmt::format(
+        "cairn: warning: the clone lacks the journal {}: clone the directory to get a consistent "
+        "database\n",
+        Printable(options.source + suffix));
+  }
   return RunCloneRequest(mount, request, options.job, console);
 }
 

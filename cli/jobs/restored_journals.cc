@@ -25,8 +25,7 @@ bool HasSizeOfDatabase(const std::string& path) {
 
 Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source,
                                                        const std::string& target) {
-  std::vector<std::string> suffixes;
-  if (!StatRegularFile(source)) return suffixes;
+  if (!StatRegularFile(source)) return std::vector<std::string>();
   for (const std::string_view suffix : kJournalSuffixes) {
     if (suffix == "-shm") continue;  // SQLite rebuilds this index.
     if (target.ends_with(suffix) &&
@@ -38,7 +37,6 @@ Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source
     }
     if (!HasSizeOfDatabase(source)) continue;
     const std::string path = target + std::string(suffix);
-    const auto then = StatRegularFile(source + std::string(suffix));
     const auto now = StatRegularFile(path);
     // An empty WAL belongs to a running program, but an empty rollback journal may be left over.
     if (now && (now->st_size > 0 || suffix != "-journal")) {
@@ -47,7 +45,16 @@ Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source
                   "stop its program and move both away, or use --to PATH",
                   Printable(path));
     }
-    if (then && then->st_size > 0) suffixes.emplace_back(suffix);
+  }
+  return FindJournals(source);
+}
+
+std::vector<std::string> FindJournals(const std::string& path) {
+  std::vector<std::string> suffixes;
+  if (!HasSizeOfDatabase(path)) return suffixes;
+  for (const std::string_view suffix : kJournalSuffixes) {
+    const auto journal = StatRegularFile(path + std::string(suffix));
+    if (suffix != "-shm" && journal && journal->st_size > 0) suffixes.emplace_back(suffix);
   }
   return suffixes;
 }

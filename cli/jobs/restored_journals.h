@@ -14,4 +14,7 @@ namespace cairn {
 Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source,
                                                        const std::string& target);
 
+// Returns the suffixes of the journals beside `path` that are not empty, if it may be a database.
+std::vector<std::string> FindJournals(const std::string& path);
+
 }  // namespace cairn
