@@ -29,6 +29,7 @@ struct TrashRestoreOptions {
   std::optional<std::string> program;
   std::optional<std::string> to;
   bool dry_run = false;
+  bool merge = false;
   JobOptions job;
 };
 
@@ -220,6 +221,19 @@ ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool j
   return ExitCode::kRefused;
 }
 
+ExitCode RefuseMerge(const PathUndo& undo, bool json, const Console& console) {
+  const Status conflict =
+      Status::Error(ErrorCode::kExists,
+                    "the removed tree and the present one have {} in common, such as {}, so "
+                    "nothing was restored. "
+                    "Use --to PATH to get the removed tree beside it, or --merge to add the files "
+                    "whose names are free",
+                    CountText(undo.plan.conflicts.size(), "name"),
+                    QuotedPath(undo.scope->TargetOf(undo.plan.conflicts.front())));
+  PrintFailure(conflict, ExitCode::kRefused, json, console);
+  return ExitCode::kRefused;
+}
+
 Status CheckAllAreChosen(const std::vector<std::string>& names,
                          const std::vector<PathUndo>& undos) {
   for (const std::string& name : names) {
@@ -262,6 +276,9 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
     if (undo->choice.chosen.empty()) {
       return RefuseUnclearUndo(path, *undo, options.job.json, console);
     }
+    if (!options.merge && !undo->plan.conflicts.empty() && !undo->plan.steps.empty()) {
+      return RefuseMerge(*undo, options.job.json, console);
+    }
     undos.push_back(*std::move(undo));
   }
   RETURN_IF_ERROR(CheckAllAreChosen(criteria.deletions, undos));
@@ -303,6 +320,8 @@ void AddTrashRestoreVerb(CLI::App& trash, Action& chosen) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("ID");
+  verb.add_flag("--merge", options->merge,
+                "Restore into a recreated directory although names are taken");
   verb.add_flag("--dry-run", options->dry_run, "List what would be restored");
   AddJobOptions(verb, options->job);
   verb.callback([&chosen, options] {

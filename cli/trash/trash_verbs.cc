@@ -103,6 +103,19 @@ Result<ExitCode> RunTrashLs(TrashOptions options, const Console& console) {
   return of_file ? of_file : of_directory;
 }
 
+// `typo/..` must not stand for the whole directory.
+Status CheckParentsResolve(const std::filesystem::path& path) {
+  std::filesystem::path prefix;
+  for (const std::filesystem::path& name : path) {
+    if (name == ".." && !prefix.empty() && !IsExistingDirectory(prefix.string() + "/")) {
+      return Status::Error(ErrorCode::kNotFound, "{} is not a directory",
+                           Printable(prefix.string()));
+    }
+    prefix /= name;
+  }
+  return OkStatus();
+}
+
 // The entry of a directory goes in the pass after those inside it.
 Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& console) {
   v1::EmptyTrashRequest request;
@@ -110,6 +123,7 @@ Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& conso
     ASSIGN_OR_RETURN(const std::chrono::seconds older, ParseDuration(*options.older));
     request.set_older_seconds(static_cast<uint64_t>(older.count()));
   }
+  RETURN_IF_ERROR(CheckParentsResolve(options.directory));
   ASSIGN_OR_RETURN(const TrashPlace place,
                    OpenTrashPlace(options.directory, /*with_former=*/false));
   request.set_below(place.below);
@@ -163,7 +177,8 @@ Result<ExitCode> RunTrashSet(const TrashOptions& options, const Console& console
   if (options.json) {
     PrintJson({{"keep_seconds", response.keep_seconds()}}, console);
   } else {
-    console.out << RetentionSentence(options.directory, response.keep_seconds()) << "\n";
+    console.out << RetentionSentence(options.directory, response.keep_seconds())
+                << " Earlier removals keep their expiry.\n";
   }
   return ExitCode::kOk;
 }

@@ -117,6 +117,7 @@ class UndoPlanner {
     ReportGaps(chosen);
     ReportNeededJournals();
     NoteOtherVersions();
+    if (!tree_.is_in_place) NoteSplitLinks();
     if (!criteria_.deletions.empty()) ReportSupersededFiles(chosen);
     return std::move(plan_);
   }
@@ -172,27 +173,37 @@ class UndoPlanner {
     return LeaveOut(item, "another user has removed it");
   }
 
-  Status PlaceInExistingDirectory(const v1::TrashItem& item) {
-    if (const std::optional<struct stat> existing = tree_.FindAtTarget(item)) {
-      if (MayMergeInto(*existing, item, tree_) && tree_.supports_filters) {
-        if (existing->st_mode != item.mode() || existing->st_uid != item.uid() ||
-            existing->st_gid != item.gid() ||
-            tree_.acl_of_target(item.path()) != item.access_acl()) {
-          plan_.notes[item.path()] = fmt::format(
-              "it keeps its present permissions and ACLs; the removed directory had mode {:o} and "
-              "owner {}:{}",
-              item.mode() & ALLPERMS, item.uid(), item.gid());
-        }
-        return OkStatus();
-      }
-      const bool differs =
-          S_ISDIR(existing->st_mode) && S_ISDIR(item.mode()) && tree_.supports_filters;
-      const char* taken = tree_.is_in_place ? kNameIsTaken : kTargetIsTaken;
-      const char* cause = differs ? kDirectoryDiffers : taken;
-      if (item.path().empty()) return {ErrorCode::kExists, cause};
-      const bool is_expected = criteria_.since_ms && MayBeEarlierVersion(item);
-      return LeaveOut(item, is_expected || IsRestoredAlready(*existing, item) ? "" : cause);
+  void NoteMerge(const struct stat& existing, const v1::TrashItem& item) {
+    if (existing.st_mode != item.mode() || existing.st_uid != item.uid() ||
+        existing.st_gid != item.gid() || tree_.acl_of_target(item.path()) != item.access_acl()) {
+      plan_.notes[item.path()] = fmt::format(
+          "it keeps its present permissions and ACLs; the removed directory had mode {:o} and "
+          "owner {}:{}",
+          item.mode() & ALLPERMS, item.uid(), item.gid());
+    } else if (tree_.is_in_place && !item.is_restored() && !item.is_in_removed_directory()) {
+      plan_.notes[item.path()] = "it was created again, so the restored files join any new ones";
     }
+  }
+
+  Status PlaceAtTakenName(const struct stat& existing, const v1::TrashItem& item) {
+    if (MayMergeInto(existing, item, tree_) && tree_.supports_filters) {
+      NoteMerge(existing, item);
+      return OkStatus();
+    }
+    const bool differs =
+        S_ISDIR(existing.st_mode) && S_ISDIR(item.mode()) && tree_.supports_filters;
+    const char* taken = tree_.is_in_place ? kNameIsTaken : kTargetIsTaken;
+    const char* cause = differs ? kDirectoryDiffers : taken;
+    if (item.path().empty()) return {ErrorCode::kExists, cause};
+    if ((criteria_.since_ms && MayBeEarlierVersion(item)) || IsRestoredAlready(existing, item))
+      return LeaveOut(item, "");
+    if (item.is_in_removed_directory()) plan_.conflicts.push_back(item.path());
+    return LeaveOut(item, cause);
+  }
+
+  Status PlaceInExistingDirectory(const v1::TrashItem& item) {
+    if (const std::optional<struct stat> existing = tree_.FindAtTarget(item))
+      return PlaceAtTakenName(*existing, item);
     if (!item.may_restore()) {
       return LeaveOut(item, "only root, its owner and its remover may restore it");
     }
@@ -306,6 +317,18 @@ class UndoPlanner {
     }
   }
 
+  // In another place, a job links only to the files that it creates itself.
+  void NoteSplitLinks() {
+    std::map<uint64_t, Placed> first_names;
+    for (const auto& [path, placed] : placed_) {
+      const Placed& first = first_names.try_emplace(placed.item->inode(), placed).first->second;
+      if (first.step == placed.step) continue;
+      plan_.notes[placed.item->path()] =
+          fmt::format("it is a clone of {}: only a restore in place keeps this hard link",
+                      Printable(first.item->path()));
+    }
+  }
+
   void ReportSupersededFiles(const std::vector<TrashDeletion>& chosen) {
     for (const TrashDeletion& deletion : chosen) {
       const std::set<const v1::TrashItem*> own(deletion.items.begin(), deletion.items.end());
@@ -328,10 +351,12 @@ class UndoPlanner {
       deletions[deletion.newest().deletion().id()] =
           deletion.IsByCommand() ? 0 : criteria_.since_ms.value_or(0);
     }
-    const v1::TrashItem* top = tree_.FindRestoredTop();
-    if (top != nullptr && deletions.contains(top->deletion().id()) &&
-        !tree_.HasTargetDirectory("")) {
-      plan_.notes[""] = "it gets only what an earlier restore has left in the trash";
+    for (const v1::TrashItem& item : tree_.items) {
+      if (item.is_restored() && deletions.contains(item.deletion().id()) && !plan_.steps.empty() &&
+          (item.path().empty() || !item.is_in_removed_directory()) &&
+          !tree_.HasTargetDirectory(item.path())) {
+        plan_.missing[item.path()] = "it gets only what an earlier restore has left in the trash";
+      }
     }
     if (criteria_.since_ms && tree_.is_live_directory) {
       plan_.notes.try_emplace("",

@@ -22,6 +22,9 @@ struct UndoPlan {
   std::map<std::string, std::string> notes;    // Path and what else the user should know.
   // Notes on other versions. They may be many, and must not crowd out the notes above.
   std::map<std::string, std::string> versions;
+  // Names that a removed directory and the one that was created in its place both have. The steps
+  // would mix two versions of a tree, which cannot be taken back.
+  std::vector<std::string> conflicts;
 };
 
 // kExists: the top's name is taken. kNotSupported: a cluster or mount of 0.3 would restore other

@@ -182,6 +182,7 @@ def a_file_comes_back_with_its_own_journal_and_through_no_link():
         database = sqlite3.connect(top / "db", isolation_level=None)
         database.executescript("pragma journal_mode=wal; create table t(x); insert into t select 1")
         snapshot("create", top, "good")
+        assert "lacks the journal" in run(CAIRN, "clone", top / "db", c.mount / "alone").stderr
         for statement in ("select 1", "insert into t select 2"):
             database.execute(statement)
             assert_fails(cairn("snapshot", "restore", top / "db", "good", "--replace"), 1,
@@ -319,7 +320,7 @@ def what_was_created_again_hides_nothing():
         assert (top / "out/a").read_text() == "notes/a"
         run("sh", "-ec", """ln out/a link; touch -d @1 link; rm -r out
                             mkdir out; printf differs >out/a; touch -d @1 out/a""", cwd=top)
-        partial = cairn("trash", "restore", top / "out")
+        partial = cairn("trash", "restore", top / "out", "--merge")
         assert partial.returncode == 7 and "the name is taken" in partial.stderr, partial
         c.cairn("fsck")
 

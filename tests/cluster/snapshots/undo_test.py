@@ -145,6 +145,7 @@ def a_user_restores_patterns_several_paths_and_into_recreated_directories():
 
         succeeds("rm -r top/*; cairn trash restore 'top/*.tex'")
         assert_fails(cairn("trash", "restore", top / "c.pdf", top / "never"), 3, "has no never")
+        assert_fails(cairn("trash", "empty", top / "typo/.."), 3, "typo is not a directory")
         assert names(top) == ["a.tex", "b.tex"]
         succeeds("cd top; cairn trash restore c.pdf '[id]' tmp")
         succeeds("cd top; rm '[id]/page'; cairn trash restore '[id]/p*'")
@@ -159,9 +160,29 @@ def a_user_restores_patterns_several_paths_and_into_recreated_directories():
         os.chown(top, USER + 1, -1)
         assert_fails(cairn("trash", "restore", top), 1, "--to PATH")
         os.chown(top, USER, -1)
-        partial = cairn("trash", "restore", top)
+        partial = cairn("trash", "restore", top, "--merge")
         assert partial.returncode == 7 and "a.tex: the name is taken" in partial.stderr, partial
         assert names(top) == before and (top / "a.tex").read_text() == "new\n"
+        rest = cairn("trash", "restore", top, "--to", c.mount / "rest")
+        assert rest.returncode == 7 and "an earlier restore has left" in rest.stderr, rest
+        assert names(c.mount / "rest") == ["a.tex"]
+
+
+def a_removed_tree_is_not_mixed_with_its_successor():
+    with cluster(**SMALL) as c:
+        for number, removal in enumerate(["rm -r top", "rm -r top/*"]):
+            top = make(c.mount / f"{number}/top", "store/index", "store/old")
+            run("sh", "-c", removal, cwd=top.parent)
+            make(top, "store/index", "store/new")
+            assert_fails(cairn("trash", "restore", top), 6, "--merge")
+            assert names(top / "store") == ["index", "new"]
+            trash("restore", top, "--to", top.parent / "old")
+            assert names(top.parent / "old/store") == ["index", "old"]
+
+        top = make(c.mount / "links", "in/first")
+        os.link(top / "in/first", top / "second")
+        run("find", top, "-type", "f", "-delete")
+        assert "hard link" in trash("restore", top, "--to", c.mount / "copy").stderr
 
 
 def purged_and_emptied_files_are_reported():
@@ -351,4 +372,5 @@ if __name__ == "__main__":
          a_recreated_directory_exposes_no_named_file, saving_over_a_name_does_not_hide_its_deletion,
          a_running_database_is_not_split_from_its_log,
          removals_that_another_mount_has_queued_are_undone,
+         a_removed_tree_is_not_mixed_with_its_successor,
          purged_and_emptied_files_are_reported, files_that_a_reader_closes_meanwhile_come_back)
