@@ -357,7 +357,6 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   }
   const ChunkStoreCounters counters = store_->Counters();
   vitals.set_checksum_errors(counters.checksum_errors + damaged_side_files_);
-  vitals.set_reclaimable_bytes(counters.reclaimable_bytes);
   vitals.set_adopted_blocks(counters.adopted_blocks);
   // First how far it is, then what was found: who sees the end sees all of that.
   *vitals.mutable_scrub() = scrubber_->Progress();

@@ -630,7 +630,8 @@ void RunningMetaserver::GuardMetadata() {
   MetadataGuard& guard = membership_->metadata_guard();
   const raft::CoreStatus core = node_->Describe().core;
   if (core.leader != ServerId()) guard.NoteLeader();
-  if (MissesMember(core) || LeadsWithoutSpace()) successor_watch_.TickWithin(kLookForSuccessor);
+  if (MissesMember(core)) successor_watch_.TickWithin(kLookForSuccessor);
+  if (LeadsWithoutSpace()) successor_watch_.Wake();
   (void)guard.Tick().ok();  // The next tick tries again.
 }
 

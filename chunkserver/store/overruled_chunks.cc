@@ -12,6 +12,7 @@ namespace {
 
 constexpr size_t kAsideCopyBytes = size_t{256} << 10;
 constexpr size_t kAsideSampleFiles = 256;
+constexpr uint64_t kHoleProbesPerFile = 16;
 
 // This holds a little before the disk is 90 % full and gets no more groups, so that what recovery
 // keeps never holds up a repair.
@@ -50,6 +51,15 @@ Result<std::vector<AsideFile>> ListAsideOfRecovery(ChunkFiles& files) {
   ASSIGN_OR_RETURN(std::vector<AsideFile> kept, files.ListAside());
   std::erase_if(kept, [](const AsideFile& file) { return !file.by_recovery; });
   return kept;
+}
+
+uint64_t EstimateAllocatedBytes(File& file) {
+  const uint64_t piece = file.Size().value_or(0) / kHoleProbesPerFile;
+  uint64_t bytes = 0;
+  for (uint64_t i = 0; i < kHoleProbesPerFile; ++i) {
+    if (!file.IsHole(i * piece + piece / 2, 1)) bytes += piece;
+  }
+  return bytes;
 }
 
 }  // namespace
@@ -123,7 +133,7 @@ Status MeasureAside(StoreParts& parts) {
   uint64_t measured = 0;
   for (size_t i = 0; i < kept.size(); i += stride) {
     const auto file = parts.files.OpenAside(kept[i]);  // It may have been deleted since.
-    if (file) measured += (*file)->Size().value_or(0) * stride;
+    if (file) measured += EstimateAllocatedBytes(**file) * stride;
   }
   parts.reclaimable_bytes += measured - before;  // Keeps what was added meanwhile.
   return OkStatus();

@@ -17,8 +17,8 @@ Result<size_t> FreeAsideIfShort(StoreParts& parts);
 // The same for a store that is not open.
 Result<size_t> FreeAsideIfShort(ChunkFiles& files);
 
-// Updates `parts.reclaimable_bytes` from a sample of the files. Holes count too. That is harmless,
-// because the estimate falls to 0 before the disk is full. REQUIRES: `aside_cleanup` is held.
+// Updates `parts.reclaimable_bytes` from a sample of the files. An estimate is enough, because they
+// are all deleted before the disk is full. REQUIRES: `aside_cleanup` is held.
 Status MeasureAside(StoreParts& parts);
 
 }  // namespace cairn

@@ -50,7 +50,6 @@ void TakeCounters(const v1::HeartbeatRequest& request, ServerCounters& counters)
   counters.known = true;
   counters.total_bytes = request.total_bytes();
   counters.available_bytes = request.available_bytes();
-  counters.reclaimable_bytes = request.reclaimable_bytes();
   counters.stored_bytes =
       request.has_stored_bytes() ? std::optional(request.stored_bytes()) : std::nullopt;
   counters.checksum_errors = request.checksum_errors();
@@ -499,7 +498,6 @@ void ServerRegistry::Describe(const v1::ServerRecord& record, PlacementTarget& t
   target.skip_grace = entry->skips_grace;
   target.total_bytes = entry->counters.total_bytes;
   target.available_bytes = entry->counters.available_bytes;
-  target.reclaimable_bytes = entry->counters.reclaimable_bytes;
   target.stored_bytes = entry->counters.stored_bytes;
 }
 

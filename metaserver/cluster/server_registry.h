@@ -54,7 +54,6 @@ struct ServerCounters {
   uint64_t hung_ms = 0;
   uint64_t fences_known = 0;
   std::optional<uint64_t> stored_bytes = std::nullopt;
-  uint64_t reclaimable_bytes = 0;
   bool has_usage = false;  // This start of the disk has sent `usage` to this leader.
   // These two sum up `usage`: a hash of the ids, and the bytes.
   uint64_t led_groups_sum = 0;

@@ -33,7 +33,6 @@ struct PlacementTarget {
   std::optional<uint64_t> stored_bytes;  // by Cairn
   // It has no room for writes. Its view then calls it slow, because groups do without it likewise.
   bool full = false;
-  uint64_t reclaimable_bytes = 0;  // The disk deletes these by itself before it is full.
 };
 
 struct GroupSize {

@@ -1,11 +1,12 @@
 #include "metaserver/trash/full_disks.h"
 
 #include <algorithm>
-#include <map>
+#include <optional>
 #include <vector>
 
 #include "metaserver/map/cluster_shape.h"
 #include "metaserver/placement/failure_domains.h"
+#include "metaserver/placement/group_row.h"
 #include "namespace/pools.h"
 
 namespace cairn {
@@ -15,39 +16,49 @@ namespace {
 constexpr double kPercentForRepairs = 15;
 constexpr double kPercentForWrites = 1;
 constexpr double kPercentOfLowSpace = 25;
+constexpr Duration kRebootTime = std::chrono::minutes(10);
 
 // It asks for one percent more, so that not every write begins another round.
 double BytesToFree(double available, double percent, double whole) {
   return available < whole * percent / 100 ? whole * (percent + 1) / 100 - available : 0;
 }
 
-using BytesByDisk = std::map<ServerId, uint64_t>;
-
 // A disk that catches up copies new chunks while it still has those that were deleted during its
-// absence. Returns what each such disk stores beyond the size of its groups.
-BytesByDisk FindStaleBytes(const MapSnapshot& map, const ServerRegistry& registry) {
-  BytesByDisk stale;
-  for (const auto& [id, group] : map.groups) {
-    for (const v1::Member& member : group.members()) {
-      if (member.state() == v1::MEMBER_SYNCING) stale.emplace(member.server(), 0);
-    }
+// absence. Returns what such a disk stores beyond the size of its groups.
+uint64_t StaleBytesOf(const PlacementTarget& disk, const MapSnapshot& map,
+                      const GroupSizes& sizes) {
+  uint64_t left = disk.stored_bytes.value_or(0);
+  bool catches_up = false;
+  for (const PgId group : map.GroupsOfDisk(disk.id)) {
+    const v1::Member* member = FindMember(map.groups.at(group), disk.id);
+    if (member == nullptr) continue;
+    catches_up |= member->state() == v1::MEMBER_SYNCING;
+    const auto size = sizes.find(group);
+    if (size != sizes.end()) left -= std::min(left, size->second.bytes);
   }
-  if (stale.empty()) return stale;
-  const GroupSizes sizes = LookAtShape(map, registry, WallTime()).sizes;
-  for (auto& [disk, bytes] : stale) {
-    uint64_t left = 0;
-    registry.ReadCounters(disk, [&](const auto& told) { left = told.stored_bytes.value_or(0); });
-    for (const PgId group : map.GroupsOfDisk(disk)) {
-      const auto size = sizes.find(group);
-      if (size != sizes.end()) left -= std::min(left, size->second.bytes);
-    }
-    bytes = left;
-  }
-  return stale;
+  return catches_up ? left : 0;
 }
 
+// Returns the size of all copies that the groups should have.
+double WantedBytes(const MapSnapshot& map, const GroupSizes& sizes) {
+  double bytes = 0;
+  for (const auto& [id, size] : sizes) {
+    const v1::PlacementGroup* group = map.FindGroup(id);
+    const v1::Pool* pool = group == nullptr ? nullptr : map.FindPool(PoolId(group->pool()));
+    if (pool != nullptr) bytes += static_cast<double>(size.bytes) * pool->copies();
+  }
+  return bytes;
+}
+
+bool MayBeOneReboot(const std::vector<PlacementTarget>& absent) {
+  return !absent.empty() && std::ranges::all_of(absent, [&](const PlacementTarget& disk) {
+    return disk.host == absent.front().host && disk.silence < kRebootTime && !disk.draining;
+  });
+}
+
+// With `wanted_bytes`, the space that moves between the disks would regain counts as free.
 SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSnapshot& map,
-                         const ServerRegistry& registry) {
+                         const ServerRegistry& registry, std::optional<double> wanted_bytes) {
   std::vector<DiskRoom> rooms;
   std::vector<DiskRoom> free_rooms;
   double of_fullest = 0;
@@ -63,8 +74,9 @@ SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSna
   }
   const v1::Pool* pool = map.FindPool(kDefaultPool);
   const uint32_t copies = pool == nullptr ? 1 : std::max(pool->copies(), 1u);
-  const double free_bytes = FailureDomains(free_rooms).RoomForFiles(copies);
+  double free_bytes = FailureDomains(free_rooms).RoomForFiles(copies);
   const double whole = FailureDomains(rooms).RoomForFiles(copies);
+  if (wanted_bytes) free_bytes = std::max(free_bytes, whole - *wanted_bytes / copies);
   // The chunks of a file lie on any disk, so all have to free as much as the fullest one.
   const double urgent = of_fullest * static_cast<double>(disks.size());
   const double bytes =
@@ -78,22 +90,27 @@ SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSna
 
 SpaceShortage FindShortage(const MapSnapshot& map, const ServerRegistry& registry) {
   std::vector<PlacementTarget> disks;
+  std::vector<PlacementTarget> absent;
   for (const auto& [id, record] : map.servers) {
     PlacementTarget disk = LookAtTarget(map, registry, record, WallTime());
-    if (disk.view.presence != ServerView::Presence::kAlive || disk.draining) continue;
-    disks.push_back(std::move(disk));
+    if (disk.view.presence == ServerView::Presence::kAlive) {
+      if (!disk.draining) disks.push_back(std::move(disk));
+    } else if (disk.silence < kRebootTime || !map.GroupsOfDisk(id).empty()) {
+      absent.push_back(std::move(disk));
+    }
   }
-  const SpaceShortage now = ShortageOf(disks, map, registry);
+  const SpaceShortage now = ShortageOf(disks, map, registry, std::nullopt);
   if (now.excess_bytes == 0) return now;
-  BytesByDisk stale = FindStaleBytes(map, registry);
+
+  const GroupSizes sizes = LookAtShape(map, registry, WallTime()).sizes;
   for (PlacementTarget& disk : disks) {
-    const uint64_t stored = disk.stored_bytes.value_or(0);
-    const uint64_t leaving = std::min(stored, stale[disk.id]);
-    disk.stored_bytes = stored - leaving;
-    disk.available_bytes += leaving + std::min(disk.reclaimable_bytes, disk.total_bytes);
+    const uint64_t stale = StaleBytesOf(disk, map, sizes);
+    disk.stored_bytes = disk.stored_bytes.value_or(0) - stale;
+    disk.available_bytes += stale;
   }
-  SpaceShortage lasting = ShortageOf(disks, map, registry);
+  SpaceShortage lasting = ShortageOf(disks, map, registry, WantedBytes(map, sizes));
   lasting.transient_bytes = now.urgent_bytes - std::min(now.urgent_bytes, lasting.urgent_bytes);
+  if (MayBeOneReboot(absent)) lasting.excess_bytes = lasting.urgent_bytes;
   return lasting;
 }
 

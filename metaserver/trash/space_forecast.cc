@@ -22,6 +22,9 @@ constexpr Duration kMaxRemovalWait = std::chrono::seconds(20);
 constexpr Duration kPauseBetweenRemovalWaits = std::chrono::seconds(3);
 // A smaller purge or removal hardly ends the shortage of a full disk.
 constexpr uint64_t kMinAwaitedBytes = 1u << 20;
+// Writers wait for less than that only so long. A database that keeps failing removes a journal
+// each time, and would make them all time out.
+constexpr Duration kSmallFilesAreAwaitedFor = std::chrono::seconds(5);
 constexpr int kMaxMarksExamined = 1000;
 
 // Writers must not wait for a fold that waits for them.
@@ -72,7 +75,9 @@ void SpaceForecast::Follow(const ReplicatedState::AppliedCommand& applied) {
       awaits_large_ && std::ranges::any_of(applied.changes, RemovesAllocatedBytes);
   if (!is_first && purged.bytes() == 0) return;
   absl::MutexLock lock(&mu_);
+  releases_.push_back({clock_.Now(), purged.disk_bytes()});
   released_bytes_ += purged.disk_bytes();
+  if (ignores_small_files_ && released_bytes_ < kMinAwaitedBytes) return;
   last_release_ = last_busy_ = clock_.Now();
   if (purged.disk_bytes() >= kMinAwaitedBytes) awaits_disks_ = true;
   if (awaits_large_.exchange(false)) publish_(0);
@@ -97,13 +102,23 @@ void SpaceForecast::Tick(const ReadView& view, const v1::TrashBooks& trash, Situ
       (now - last_busy_ > kDisksReportWithin || now - *last_release_ > kReleaseIsAwaitedFor)) {
     last_release_.reset();
   }
-  if (!last_release_ || now - *last_release_ > kReleaseCountsFor) released_bytes_ = 0;
-  if (!situation.has_full_disk) removal_wait_limit_ = now + kMaxRemovalWait;
+  while (!releases_.empty() &&
+         (!last_release_ || now - releases_.front().time > kReleaseCountsFor)) {
+    released_bytes_ -= releases_.front().bytes;
+    releases_.pop_front();
+  }
+  if (!situation.has_full_disk) {
+    last_not_full_ = now;
+    removal_wait_limit_ = now + kMaxRemovalWait;
+  }
+  ignores_small_files_ = now - last_not_full_ >= kSmallFilesAreAwaitedFor;
+  if (ignores_small_files_ && trash.sums().disk_bytes() < kMinAwaitedBytes)
+    situation.can_purge = false;
   // A busy disk needs longer to free the space.
   awaits_disks_ = awaits_disks_ && now - last_busy_ <= kReleaseCountsFor && situation.has_full_disk;
   const uint64_t bytes = expects_space_ ? trash.sums().disk_bytes() + released_bytes_ : 0;
-  expects_space_ = situation.can_free_more || last_release_.has_value() || awaits_disks_ ||
-                   now < removal_wait_end_;
+  expects_space_ = situation.can_purge || situation.disks_free_space || last_release_.has_value() ||
+                   awaits_disks_ || now < removal_wait_end_;
   publish_(expects_space_ ? std::optional(bytes) : std::nullopt);
   awaits_large_ = !expects_space_ && IsTrashInUse(trash);
 }

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <utility>
@@ -20,7 +21,8 @@ class SpaceForecast {
   using Publish = std::function<void(std::optional<uint64_t>)>;
 
   struct Situation {
-    bool can_free_more = false;  // A purge, or a disk by itself, will free space if it is needed.
+    bool can_purge = false;         // The trash has chunks that a purge may free.
+    bool disks_free_space = false;  // A full disk is deleting chunks by itself.
     bool has_full_disk = false;
   };
 
@@ -34,13 +36,21 @@ class SpaceForecast {
   uint64_t released_bytes() const;
 
  private:
+  struct Release {
+    BootTime time;
+    uint64_t bytes = 0;
+  };
+
   void ExtendRemovalWait();
 
   const Clock& clock_;
   const Publish publish_;
   std::atomic<bool> awaits_large_{false};  // The trash is on, and no space is expected.
   mutable absl::Mutex mu_;
-  uint64_t released_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  std::deque<Release> releases_ ABSL_GUARDED_BY(mu_);
+  uint64_t released_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Their sum.
+  BootTime last_not_full_ ABSL_GUARDED_BY(mu_) = clock_.Now();
+  bool ignores_small_files_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<BootTime> last_release_ ABSL_GUARDED_BY(mu_);
   BootTime last_busy_ ABSL_GUARDED_BY(mu_){};       // The collector of layers had work then.
   bool awaits_disks_ ABSL_GUARDED_BY(mu_) = false;  // A disk has been full since the last purge.

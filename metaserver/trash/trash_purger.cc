@@ -68,7 +68,8 @@ void TrashPurger::Tick() {
   const v1::TrashBooks& trash = state->books().trash();
   const SpaceShortage shortage = MeasureShortage();
   forecast_.Tick(*view, trash,
-                 {.can_free_more = CanFreeChunks(trash) || shortage.transient_bytes > 0,
+                 {.can_purge = CanFreeChunks(trash),
+                  .disks_free_space = shortage.transient_bytes > 0,
                   .has_full_disk = shortage.urgent_bytes > 0});
   if (!state->books().has_trash()) return;
   if (!parts_.state.Serves()) {
@@ -121,8 +122,8 @@ void TrashPurger::PlanForDisks(const SpaceShortage& shortage, v1::TrashCommand::
 }
 
 // With less than twice its reserve left, the leader drops a tenth at a time. Nearer to the reserve
-// it drops all and keeps nothing more, so that removals free room. Both wait for the grace
-// period, in which another member may take the lead.
+// it drops all and keeps nothing more, so that removals free room. A full disk stops keeping at
+// once, because entries may be large. All else waits for the grace period.
 void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge) {
   const DiskSpace room = parts_.metadata_room();
   const uint64_t reserve = MetadataReserveOf(room.total_bytes);
@@ -138,9 +139,7 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
     entries_before_shortage_ = entries;
   }
   // The trash itself must not fill the disk meanwhile.
-  const uint64_t growth =
-      (entries - std::min(entries, entries_before_shortage_)) * kBytesOfInlineEntry;
-  const bool has_grown = growth > reserve / 2;
+  const bool has_grown = entries > entries_before_shortage_ + reserve / 2 / kBytesOfInlineEntry;
   const bool is_full = room.available_bytes == 0;
   const bool has_lasted =
       has_grown || now - *metadata_short_since_ >= (is_full ? kFullMetadataGrace : kMetadataGrace);
@@ -152,8 +151,7 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
     purge.set_entries(std::min<uint64_t>(entries, std::max(entries / 10, kTrashEntriesPerPurge)));
   }
   if (purge.entries() > 0) last_metadata_purge_ = now;
-  const bool stops_keeping = drops_all || (is_full && growth > reserve / 16);
-  if (stops_keeping && !trash.is_suspended() && IsTrashInUse(trash)) {
+  if ((is_full || drops_all) && !trash.is_suspended() && IsTrashInUse(trash)) {
     purge.set_suspend(true);
     next_event_ = BootTime();
     purge.set_event(

@@ -81,9 +81,10 @@ OwnSpace::Room OwnSpace::Ask() {
   absl::MutexLock lock(&mu_);
   if (space.has_value()) {
     const uint64_t kept = AdmissionReserve(*space) + kAdmittedUnseen - SumLoans(now);
-    uint64_t by_bytes = space->available_bytes - std::min(space->available_bytes, kept);
-    // The store deletes reclaimable files when a write needs their space, so the disk is not full.
-    if (by_bytes == 0 && space->available_bytes + reclaimable_bytes > kept) by_bytes = 1;
+    // The store deletes reclaimable files when a write needs their space.
+    const uint64_t free = space->available_bytes +
+                          std::min(reclaimable_bytes, space->total_bytes - space->available_bytes);
+    const uint64_t by_bytes = free - std::min(free, kept);
     const uint64_t by_inodes = BytesLeftByInodes(*space, InodeReserveOf(space->total_inodes));
     room_.available_bytes = std::min(by_bytes, by_inodes);
     room_.fold_bytes =

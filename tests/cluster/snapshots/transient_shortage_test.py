@@ -1,15 +1,15 @@
 """A shortage that the cluster can end by other means costs no trash entry and fails no write."""
 
+import contextlib
 import os
-import time
+import subprocess
 
 from accounting.books_test import CAIRN, SMALL
 from harness import cluster, main, run, wait_until
 from snapshots.retained_space_test import stored_mib, write_at
-from snapshots.trash_test import MIB, fill, free_mebibytes, trash
+from snapshots.trash_test import MIB, assert_large_files_stay, fill, free_mebibytes, trash
 from storage.near_full_test import filled_up
 
-PURGE_SECONDS = 6  # The leader reacts to a shortage within this time.
 THESIS = b"thesis\n" * 100_000
 
 
@@ -40,12 +40,27 @@ def chunks_deleted_during_an_outage_do_not_displace_the_trash():
         fill(c.mount / "new", third)
         c.start("chunk", 2)
         c.wait_healthy(ignore=["TRASH_PURGED_EARLY"])
-        end = time.monotonic() + PURGE_SECONDS
-        while time.monotonic() < end:
-            assert "TRASH_PURGED_EARLY" not in c.health_codes()
+        assert_large_files_stay(c, ["thesis"])
         assert os.listdir(c.directory / "chunk2/aside")
+        assert capacity * 0.2 < free_mebibytes(c.mount) < capacity * 0.3
         assert_restorable(c.mount / "thesis")
         write_at(c.mount / "rest", 0, b"x" * (capacity // 5 * MIB))
+
+
+def the_repairs_during_a_reboot_do_not_displace_the_trash():
+    with cluster(meta=1, chunkservers=4) as c:
+        c.give_disks(500)
+        capacity = wait_until(lambda: free_mebibytes(c.mount), 20, "df to know the space")
+        for number in range(int(capacity * 0.7)):
+            write_at(c.mount / str(number), 0, b"x" * MIB)
+        remove_thesis(c.mount / "thesis")
+        c.kill("chunk", 2)
+        wait_until(lambda: free_mebibytes(c.mount) < capacity * 3 / 4 * 0.14, 120, "the repairs")
+        assert_large_files_stay(c, ["thesis"])
+        c.start("chunk", 2)
+        assert_large_files_stay(c, ["thesis"])
+        c.wait_healthy(ignore=["TRASH_PURGED_EARLY"])
+        assert_restorable(c.mount / "thesis")
 
 
 def a_leader_with_a_full_disk_lets_another_member_lead():
@@ -57,6 +72,7 @@ def a_leader_with_a_full_disk_lets_another_member_lead():
         run("fallocate", "-l", space.f_bavail * space.f_frsize - 12 * MIB,
             c.directory / f"meta{leader}/filler")
         wait_until(lambda: c.leader() != leader, 20, "another leader")
+        wait_until(lambda: not trash("ls", c.mount).stderr, 10, "the trash to keep again")
         remove_thesis(c.mount / "after")
         assert "META_FULL" in c.health_codes()
         assert_restorable(c.mount / "before")
@@ -88,8 +104,30 @@ def a_write_gets_the_space_that_bypasses_the_trash():
             write_at(c.mount / f"new{number}", 0, bytes(2 * MIB))
 
 
+def a_flow_of_small_removals_does_not_turn_enospc_into_a_timeout():
+    with cluster(mounts=2, **SMALL) as c:
+        c.give_disks(200)
+        small = [c.mount / str(number) for number in range(60)]
+        for path in small:
+            write_at(path, 0, b"x" * 8192)
+        small.pop().unlink()
+        assert_large_files_stay(c, ["59"])
+        trash("set", c.mount, "--keep", "1d")
+        dd = ["dd", "if=/dev/zero", f"of={c.mounts[1]}/all", "bs=1M", "conv=fsync"]
+        with subprocess.Popen(dd, stderr=subprocess.PIPE, text=True) as writer:
+            while small and writer.poll() is None:
+                small.pop().unlink()
+                run(CAIRN, "sync", c.mount)
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    writer.wait(0.7)
+            assert "No space left" in writer.stderr.read()
+        assert small, "the write waited until the removals ended"
+
+
 if __name__ == "__main__":
     main(chunks_deleted_during_an_outage_do_not_displace_the_trash,
+         the_repairs_during_a_reboot_do_not_displace_the_trash,
          a_leader_with_a_full_disk_lets_another_member_lead,
          a_database_is_readable_while_the_metaservers_disk_is_full,
-         a_write_gets_the_space_that_bypasses_the_trash)
+         a_write_gets_the_space_that_bypasses_the_trash,
+         a_flow_of_small_removals_does_not_turn_enospc_into_a_timeout)

@@ -136,10 +136,9 @@ TEST_F(TrashPurgerTest, ALeaderNearItsReserveKeepsNothingUntilItHasRoomAgain) {
   MakeAndRemove("before");
   metadata_bytes_ = 0;
   purger_.Tick();
-  MakeAndRemove("in the grace period");
-  EXPECT_EQ(Entries(), 2u);
-  TickAfter(std::chrono::minutes(1));
   MakeAndRemove("during");
+  EXPECT_EQ(Entries(), 1u);
+  TickAfter(std::chrono::minutes(1));
   EXPECT_EQ(Entries(), 0u);
   metadata_bytes_ = kLargestMetadataReserve;
   purger_.Tick();
@@ -171,16 +170,6 @@ TEST_F(TrashPurgerTest, ATrashThatFillsTheLeadersDiskItselfGetsNoGrace) {
   EXPECT_EQ(Entries(), 0u);
 }
 
-TEST_F(TrashPurgerTest, AFullLeaderKeepsFewNewEntriesInTheGracePeriod) {
-  disk_bytes_ = 1u << 20;
-  metadata_bytes_ = 0;
-  for (const char* name : {"first", "second"}) {
-    TickAfter(std::chrono::seconds(1));
-    MakeAndRemove(name);
-  }
-  EXPECT_EQ(Entries(), 1u);
-}
-
 TEST_F(TrashPurgerTest, ADiskThatShouldFreeSpaceByItselfHasALimitedTime) {
   transient_bytes_ = 4096;
   purger_.Tick();
@@ -190,6 +179,19 @@ TEST_F(TrashPurgerTest, ADiskThatShouldFreeSpaceByItselfHasALimitedTime) {
   EXPECT_EQ(LargeFiles(), 1u);
   for (int tick = 0; tick < 2; ++tick) TickAfter(std::chrono::seconds(1));
   EXPECT_EQ(LargeFiles(), 0u);
+}
+
+TEST_F(TrashPurgerTest, ASteadyFlowOfSmallFilesIsPurgedAndMakesNoWriterWait) {
+  excess_bytes_ = urgent_bytes_ = 100u << 10;
+  for (int second = 0; second < 80; ++second) {
+    MakeAndRemove(std::to_string(second), 4096);
+    TickAfter(std::chrono::seconds(1));
+    ASSERT_LE(LargeFiles(), 1u);
+  }
+  MakeAndRemove("journal", 4096);
+  EXPECT_FALSE(room_);
+  MakeAndRemove("large", 1u << 20);
+  EXPECT_TRUE(room_);
 }
 
 }  // namespace
