@@ -4,6 +4,8 @@
 #include <bit>
 #include <initializer_list>
 
+#include "common/database_files.h"
+
 namespace cairn::fuse {
 namespace {
 
@@ -40,9 +42,15 @@ void DeletionTracker::OnCreated(uint32_t thread, InodeId directory, std::string_
   creations_[place % kSlots] = {place, listings_[MixBits(directory.value) % kSlots], thread};
 }
 
-void DeletionTracker::OnListed(InodeId directory) {
+void DeletionTracker::OnListed(uint32_t thread, InodeId directory) {
   const absl::MutexLock lock(&mu_);
   ++listings_[MixBits(directory.value) % kSlots];
+  if (closings_[thread % kSlots].thread == thread) closings_[thread % kSlots] = {};
+}
+
+void DeletionTracker::OnClosed(uint32_t thread, InodeId file, bool was_writable) {
+  const absl::MutexLock lock(&mu_);
+  closings_[thread % kSlots] = was_writable ? Closing{thread, file} : Closing();
 }
 
 // `find -exec rm` and `xargs rm` start many processes for one act, so the launcher is the actor.
@@ -101,21 +109,33 @@ v1::Deletion DeletionTracker::DeletionOf(uint32_t thread) {
 }
 
 // A program that deletes a tree lists it first. One that cleans up knows the name.
-v1::Deletion DeletionTracker::OnUnlink(uint32_t thread, InodeId directory, std::string_view name) {
-  v1::Deletion deletion = DeletionOf(thread);
+bool DeletionTracker::IsOwnUnlistedFile(uint32_t thread, InodeId directory, std::string_view name) {
   const uint64_t place = HashOfPlace(directory, name);
   absl::ReleasableMutexLock lock(&mu_);
   const Creation creation = creations_[place % kSlots];
   const bool is_unlisted =
       creation.place == place && creation.listings == listings_[MixBits(directory.value) % kSlots];
   lock.Release();
-  if (!is_unlisted) return deletion;
-  const Actor actor = FindActor(thread);
-  if (actor.is_command) return deletion;
-  if (creation.thread == thread ||
-      read_process_(creation.thread).value_or(ProcessInfo()).ids.process == actor.process) {
-    deletion.set_kind(v1::Deletion::TEMPORARY);
-  }
+  return is_unlisted && (creation.thread == thread ||
+                         read_process_(creation.thread).value_or(ProcessInfo()).ids.process ==
+                             FindActor(thread).process);
+}
+
+bool DeletionTracker::HasJustClosed(uint32_t thread, absl::FunctionRef<InodeId()> look_up) {
+  absl::ReleasableMutexLock lock(&mu_);
+  const Closing closing = closings_[thread % kSlots];
+  lock.Release();
+  return closing.thread == thread && closing.file != InodeId() && closing.file == look_up();
+}
+
+// A database that commits or recovers closes its journal and removes it at once, whoever has
+// created the journal or listed the directory.
+v1::Deletion DeletionTracker::OnUnlink(uint32_t thread, InodeId directory, std::string_view name,
+                                       absl::FunctionRef<InodeId()> look_up) {
+  v1::Deletion deletion = DeletionOf(thread);
+  const bool is_own = IsOwnUnlistedFile(thread, directory, name) ||
+                      (!DatabaseOfJournal(name).empty() && HasJustClosed(thread, look_up));
+  if (is_own && !FindActor(thread).is_command) deletion.set_kind(v1::Deletion::TEMPORARY);
   return deletion;
 }
 

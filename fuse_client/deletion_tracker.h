@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
 #include "common/clock.h"
@@ -27,12 +28,15 @@ class DeletionTracker {
       : clock_(clock), read_process_(std::move(read_process)) {}
 
   void OnCreated(uint32_t thread, InodeId directory, std::string_view name);
-  void OnListed(InodeId directory);
+  void OnListed(uint32_t thread, InodeId directory);
+  void OnClosed(uint32_t thread, InodeId file, bool was_writable);
 
   // The id of the result is 0 if the mount cannot see the thread's process.
   v1::Deletion DeletionOf(uint32_t thread);
-  // Also finds out whether the file is a temporary one of that process.
-  v1::Deletion OnUnlink(uint32_t thread, InodeId directory, std::string_view name);
+  // Also finds out whether the file is a temporary one of that process. `look_up` returns its
+  // inode, and is called only for the name of a journal.
+  v1::Deletion OnUnlink(uint32_t thread, InodeId directory, std::string_view name,
+                        absl::FunctionRef<InodeId()> look_up);
 
  private:
   static constexpr size_t kSlots = 4096;
@@ -53,7 +57,13 @@ class DeletionTracker {
     uint64_t listings = 0;
     uint32_t thread = 0;
   };
+  struct Closing {
+    uint32_t thread = 0;
+    InodeId file;
+  };
 
+  bool IsOwnUnlistedFile(uint32_t thread, InodeId directory, std::string_view name);
+  bool HasJustClosed(uint32_t thread, absl::FunctionRef<InodeId()> look_up);
   Actor FindActor(uint32_t thread) ABSL_LOCKS_EXCLUDED(mu_);
   Actor ReadActor(uint32_t thread) const;
 
@@ -64,9 +74,12 @@ class DeletionTracker {
   absl::Mutex mu_;
   absl::flat_hash_map<uint32_t, Actor> actors_ ABSL_GUARDED_BY(mu_);  // By thread.
   absl::flat_hash_map<uint64_t, Run> runs_ ABSL_GUARDED_BY(mu_);      // By the actor's key.
-  // A collision in these two only makes a temporary file count as an ordinary one.
+  // A collision in these only makes a temporary file count as an ordinary one.
   std::array<Creation, kSlots> creations_ ABSL_GUARDED_BY(mu_){};
   std::array<uint64_t, kSlots> listings_ ABSL_GUARDED_BY(mu_){};
+  // The file that each thread has closed last, if it was writable and the thread has listed nothing
+  // since.
+  std::array<Closing, kSlots> closings_ ABSL_GUARDED_BY(mu_){};
 };
 
 }  // namespace cairn::fuse

@@ -63,7 +63,7 @@ size_t AppendPlus(fuse_req_t request, char* to, size_t room, const DirectoryItem
 
 void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
                fuse_file_info* file, bool attributes, Append append) {
-  DeletionsOf(request).OnListed(InodeOf(inode));
+  DeletionsOf(request).OnListed(KernelLink::CallingThread(), InodeOf(inode));
   std::vector<char> buffer(size);
   size_t used = 0;
   const StreamPtr stream = *StreamOf(file);  // a copy, as FileOf() (open_handle.h)

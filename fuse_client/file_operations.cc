@@ -15,7 +15,8 @@ namespace cairn::fuse {
 namespace {
 
 void PutHandle(HandleOwner& handles, MountedFileSystem::Opened& opened, fuse_file_info* file) {
-  file->fh = handles.Add(std::make_shared<Handle>(Handle{std::move(opened.file)}));
+  const bool is_writable = (file->flags & O_ACCMODE) != O_RDONLY;
+  file->fh = handles.Add(std::make_shared<Handle>(Handle{std::move(opened.file), is_writable}));
   file->keep_cache = opened.entry.keep_cache ? 1 : 0;
 }
 
@@ -98,11 +99,13 @@ void Write(fuse_req_t request, fuse_ino_t, const char* data, size_t size, off_t 
 }
 
 // Of each close(2), whoever else has the file open; with it go the locks of the process.
-void Flush(fuse_req_t request, fuse_ino_t, fuse_file_info* file) {
+void Flush(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
   const OpenFilePtr open = FileOf(file);
+  const bool is_writable = HandleOf(file)->is_writable;
   const Status flushed = files.Flush(open);
   files.locks().ReleaseOwner(open, file->lock_owner);
+  DeletionsOf(request).OnClosed(KernelLink::CallingThread(), InodeOf(inode), is_writable);
   ReplyStatus(request, flushed);
 }
 

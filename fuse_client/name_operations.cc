@@ -103,8 +103,12 @@ void Link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const cha
 
 void Unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
   ReplyStatus(request, AsCallerIn(request, InodeOf(parent), [&](Identity who) {
+    const auto look_up = [&] {
+      const Result<Entry> entry = FileSystemOf(request).Lookup(who, InodeOf(parent), name);
+      return entry ? InodeId(entry->attributes.st_ino) : InodeId();
+    };
     who.deletion =
-        DeletionsOf(request).OnUnlink(KernelLink::CallingThread(), InodeOf(parent), name);
+        DeletionsOf(request).OnUnlink(KernelLink::CallingThread(), InodeOf(parent), name, look_up);
     return FileSystemOf(request).Unlink(who, InodeOf(parent), name);
   }));
 }

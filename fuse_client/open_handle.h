@@ -7,6 +7,7 @@ namespace cairn::fuse {
 
 struct Handle {
   OpenFilePtr file;
+  bool is_writable = false;
 };
 
 // For whoever lets go of it.

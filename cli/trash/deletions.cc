@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <tuple>
+#include <utility>
 
 namespace cairn {
 namespace {
@@ -66,6 +67,20 @@ bool IsTemporaryItem(const v1::TrashItem* item, bool has_begun_deleting, bool re
   return kind == v1::Deletion::REPLACED;
 }
 
+// SQLite removes the index of its log while that is open, and then the log itself.
+std::set<uint64_t> FindIndexesOfClosedLogs(const TrashItems& sorted) {
+  std::map<uint64_t, const v1::TrashItem*> previous;  // By deletion.
+  std::set<uint64_t> indexes;
+  for (const v1::TrashItem* item : sorted) {
+    const v1::TrashItem* before = std::exchange(previous[item->deletion().id()], item);
+    if (before != nullptr && item->deletion().kind() == v1::Deletion::TEMPORARY &&
+        item->path().ends_with("-wal") &&
+        before->path() == std::string(DatabaseOfJournal(item->path())) + "-shm")
+      indexes.insert(before->id());
+  }
+  return indexes;
+}
+
 }  // namespace
 
 // A guess may end at another entry in the listing of another directory.
@@ -94,11 +109,13 @@ std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& item
     if (item.path().ends_with(".git")) remove_repositories.insert(item.deletion().id());
   }
 
+  const std::set<uint64_t> log_indexes = FindIndexesOfClosedLogs(sorted);
   std::vector<TrashDeletion> deletions;
   std::map<std::tuple<uint32_t, uint64_t, bool>, size_t> indexes;  // User, id, is_temporary.
   for (const v1::TrashItem* item : sorted) {
     const uint64_t id = item->deletion().id();
-    const bool is_temporary = IsTemporaryItem(item, indexes.contains({item->remover(), id, false}),
+    const bool is_temporary = log_indexes.contains(item->id()) ||
+                              IsTemporaryItem(item, indexes.contains({item->remover(), id, false}),
                                               remove_repositories.contains(id));
     size_t& index =
         indexes.try_emplace({item->remover(), id, is_temporary}, deletions.size()).first->second;

@@ -17,7 +17,8 @@ class DeletionTrackerTest : public ::testing::Test {
   }
   uint64_t IdOf(uint32_t thread) { return tracker_.DeletionOf(thread).id(); }
   bool IsTemporary(uint32_t thread, const char* name) {
-    return tracker_.OnUnlink(thread, kDirectory, name).kind() == v1::Deletion::TEMPORARY;
+    return tracker_.OnUnlink(thread, kDirectory, name, [] { return InodeId(77); }).kind() ==
+           v1::Deletion::TEMPORARY;
   }
 
   ManualClock clock_;
@@ -64,8 +65,24 @@ TEST_F(DeletionTrackerTest, AFileIsTemporaryForItsCreatorUntilItsDirectoryIsList
   for (const char* name : {"a", "b", "c"}) tracker_.OnCreated(1, kDirectory, name);
   EXPECT_TRUE(IsTemporary(2, "a"));
   EXPECT_FALSE(IsTemporary(3, "b"));
-  tracker_.OnListed(kDirectory);
+  tracker_.OnListed(3, kDirectory);
   EXPECT_FALSE(IsTemporary(1, "c"));
+}
+
+TEST_F(DeletionTrackerTest, AJournalIsTemporaryForTheThreadThatHasJustClosedIt) {
+  Start(1, "python3");
+  Start(2, "python3");
+  tracker_.OnClosed(1, InodeId(77), /*was_writable=*/true);
+  tracker_.OnListed(2, kDirectory);
+  EXPECT_TRUE(IsTemporary(1, "db-journal"));
+  EXPECT_FALSE(IsTemporary(2, "db-journal"));
+  EXPECT_FALSE(IsTemporary(1, "notes"));
+  tracker_.OnListed(1, kDirectory);
+  EXPECT_FALSE(IsTemporary(1, "db-journal"));
+  tracker_.OnClosed(1, InodeId(77), /*was_writable=*/false);
+  EXPECT_FALSE(IsTemporary(1, "db-journal"));
+  tracker_.OnClosed(1, InodeId(78), /*was_writable=*/true);
+  EXPECT_FALSE(IsTemporary(1, "db-journal"));
 }
 
 TEST_F(DeletionTrackerTest, ABusyThreadIsLookedUpOnce) {

@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import itertools
 import json
 import os
 import re
@@ -62,6 +63,25 @@ def journals_and_lock_files_stay_removed():
         trash("restore", top, "--since", "1h")
         assert not [name for name in {*names(top)} - {*before} if re.search("journal|lock", name)]
         assert shell("sqlite3 db 'SELECT count(*) FROM t'", top) == "5\n"
+
+
+def a_journal_stays_removed_although_its_directory_was_listed():
+    with cluster(**SMALL) as c:
+        for mode, words in itertools.product(("delete", "wal"), ([], ["--since", "1h"])):
+            top = make(c.mount / f"{mode}{len(words)}", "input")
+            shell(f"sqlite3 db 'PRAGMA journal_mode = {mode}' 'CREATE TABLE t(n)'", top)
+            for _ in range(3):
+                with contextlib.closing(sqlite3.connect(top / "db")) as database, database:
+                    database.execute("INSERT INTO t VALUES (1)")
+                    assert len(os.listdir(top)) > 2
+            (top / "input").unlink()
+            if words:
+                run("rm", "-r", top)
+            else:
+                shutil.rmtree(top)
+            trash("restore", top, *words)
+            assert names(top) == ["db", "input"], (mode, words, names(top))
+            assert shell("sqlite3 db 'SELECT count(*) FROM t'", top) == "3\n"
 
 
 def a_database_comes_back_with_its_own_log_and_no_other():
@@ -363,7 +383,8 @@ def files_that_a_reader_closes_meanwhile_come_back():
 
 
 if __name__ == "__main__":
-    main(journals_and_lock_files_stay_removed, a_database_comes_back_with_its_own_log_and_no_other,
+    main(a_journal_stays_removed_although_its_directory_was_listed,
+         journals_and_lock_files_stay_removed, a_database_comes_back_with_its_own_log_and_no_other,
          what_a_restore_leaves_in_the_trash_is_named_and_stays_there,
          find_and_xargs_are_one_deletion_and_a_loop_is_several,
          a_user_restores_patterns_several_paths_and_into_recreated_directories,
