@@ -121,21 +121,24 @@ bool DeletionTracker::IsOwnUnlistedFile(uint32_t thread, InodeId directory, std:
                              FindActor(thread).process);
 }
 
-bool DeletionTracker::HasJustClosed(uint32_t thread, absl::FunctionRef<InodeId()> look_up) {
-  absl::ReleasableMutexLock lock(&mu_);
-  const Closing closing = closings_[thread % kSlots];
-  lock.Release();
-  return closing.thread == thread && closing.file != InodeId() && closing.file == look_up();
+bool DeletionTracker::HasJustClosed(std::optional<uint32_t> thread, InodeId file) {
+  const absl::MutexLock lock(&mu_);
+  return file != InodeId() && std::ranges::any_of(closings_, [&](const Closing& closing) {
+           return closing.file == file && (!thread || closing.thread == *thread);
+         });
 }
 
 // A database that commits or recovers closes its journal and removes it at once, whoever has
-// created the journal or listed the directory.
+// created the journal or listed the directory. A log that is removed otherwise may hold commits.
 v1::Deletion DeletionTracker::OnUnlink(uint32_t thread, InodeId directory, std::string_view name,
                                        absl::FunctionRef<InodeId()> look_up) {
   v1::Deletion deletion = DeletionOf(thread);
-  const bool is_own = IsOwnUnlistedFile(thread, directory, name) ||
-                      (!DatabaseOfJournal(name).empty() && HasJustClosed(thread, look_up));
-  if (is_own && !FindActor(thread).is_command) deletion.set_kind(v1::Deletion::TEMPORARY);
+  if (FindActor(thread).is_command) return deletion;
+  bool is_temporary = IsOwnUnlistedFile(thread, directory, name);
+  if (!DatabaseOfJournal(name).empty() && (!is_temporary || name.ends_with("wal"))) {
+    is_temporary = HasJustClosed(is_temporary ? std::nullopt : std::optional(thread), look_up());
+  }
+  if (is_temporary) deletion.set_kind(v1::Deletion::TEMPORARY);
   return deletion;
 }
 

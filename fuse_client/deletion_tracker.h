@@ -63,7 +63,8 @@ class DeletionTracker {
   };
 
   bool IsOwnUnlistedFile(uint32_t thread, InodeId directory, std::string_view name);
-  bool HasJustClosed(uint32_t thread, absl::FunctionRef<InodeId()> look_up);
+  // Without a thread, any will do.
+  bool HasJustClosed(std::optional<uint32_t> thread, InodeId file);
   Actor FindActor(uint32_t thread) ABSL_LOCKS_EXCLUDED(mu_);
   Actor ReadActor(uint32_t thread) const;
 

@@ -32,6 +32,19 @@ bool IsOlderThanRemoval(const struct stat& file, const v1::TrashItem& item) {
   return changed_ms + kMarginMs < static_cast<int64_t>(item.removed_ms());
 }
 
+uint64_t ModifiedMs(const v1::TrashItem& item) {
+  const v1::Time& time = item.modify_time();
+  return static_cast<uint64_t>(time.seconds()) * 1000 + time.nanoseconds() / 1'000'000;
+}
+
+// A database that outlived its journal may have been changed since.
+bool MayBelongTogether(const std::vector<v1::TrashItem>& items, const v1::TrashItem& journal,
+                       const v1::TrashItem& database) {
+  return journal.deletion().id() == database.deletion().id() ||
+         (ModifiedMs(database) <= journal.removed_ms() &&
+          !HasRivalDatabase(items, journal, database));
+}
+
 }  // namespace
 
 bool WentWithDatabase(const v1::TrashItem& journal, const v1::TrashItem& database) {
@@ -51,14 +64,15 @@ bool WentWithDatabase(const v1::TrashItem& journal, const v1::TrashItem& databas
          journal.removed_ms() <= database.removed_ms() + kMaxPauseOfLoopMs;
 }
 
-// A database that outlived its journal may have been changed since.
+// Between two separate removals, a backup with its old modification time may have replaced the
+// database, or a new database may have written the journal.
 bool MayJoin(const std::vector<v1::TrashItem>& items, const v1::TrashItem& journal,
              const v1::TrashItem& database) {
   if (!S_ISREG(database.mode()) || journal.deletion().id() == database.deletion().id()) return true;
-  const v1::Time& modified = database.modify_time();
-  const uint64_t modified_ms =
-      static_cast<uint64_t>(modified.seconds()) * 1000 + modified.nanoseconds() / 1'000'000;
-  return modified_ms <= journal.removed_ms() && !HasRivalDatabase(items, journal, database);
+  const bool has_no_gap = database.removed_ms() <= journal.removed_ms() + kMaxPauseOfLoopMs &&
+                          ModifiedMs(journal) <= database.removed_ms();
+  return (has_no_gap || WentWithDatabase(journal, database)) &&
+         MayBelongTogether(items, journal, database);
 }
 
 bool MayNeedJournal(const std::vector<v1::TrashItem>& items, std::string_view journal_path,
@@ -66,13 +80,15 @@ bool MayNeedJournal(const std::vector<v1::TrashItem>& items, std::string_view jo
   if (!MayBeDatabase(database) || !S_ISREG(journal.mode()) || journal.size() == 0 ||
       journal_path.ends_with("-shm") || journal.directory() != database.directory())
     return false;
+  if (journal.deletion().kind() == v1::Deletion::TEMPORARY) return false;  // It was applied.
   const auto modified = [](const v1::TrashItem& item) {
     return std::pair(item.modify_time().seconds(), item.modify_time().nanoseconds());
   };
   // A database copies its write-ahead log into the main file before it removes the log.
   const bool is_unapplied = journal_path.ends_with("wal") && database.has_modify_time() &&
                             modified(journal) > modified(database);
-  return (is_unapplied || IsRemovedByCommand(journal)) && MayJoin(items, journal, database);
+  return (is_unapplied || IsRemovedByCommand(journal)) &&
+         MayBelongTogether(items, journal, database);
 }
 
 std::string NeededJournalText(const v1::TrashItem& journal) {
@@ -80,8 +96,11 @@ std::string NeededJournalText(const v1::TrashItem& journal) {
     return "this journal, which may have held the last transactions, was purged early because "
            "space was low";
   return fmt::format(
-      "this journal was removed separately, and may hold the last transactions. Before you open "
-      "the database, restore it with --id {} --to PATH, and move it beside that",
+      "this journal was removed separately, and may hold the last transactions. If it is of "
+      "another "
+      "version, it corrupts the database. So restore it with --id {} --to PATH, and try it beside "
+      "a "
+      "copy that you make before you open the database",
       journal.id());
 }
 

@@ -77,6 +77,12 @@ Status UndoRun::Run(const UndoScope& scope, const UndoPlan& plan, bool is_last_p
   has_merged_ = false;
   for (const UndoStep& step : plan.steps) {
     const bool is_last = is_last_plan && &step == &plan.steps.back();
+    const std::string source = scope.SourceOf(step.path);
+    if (S_ISREG(step.items.front()->mode()) && !step.request.is_merge() &&
+        failed_.contains(std::string(DatabaseOfJournal(source)))) {
+      missing_[source] = "this journal stays in the trash with its database";
+      continue;
+    }
     Status ran = RunStep(scope, step, /*waits=*/!(options_.no_wait && is_last));
     if (ran.ok()) {
       has_restored_ = true;
@@ -89,7 +95,8 @@ Status UndoRun::Run(const UndoScope& scope, const UndoPlan& plan, bool is_last_p
                            ran.message());
     }
     if (first_failure_.ok()) first_failure_ = ran;
-    missing_[scope.SourceOf(step.path)] = ran.message();
+    failed_.insert(source);
+    missing_[source] = ran.message();
   }
   return OkStatus();
 }

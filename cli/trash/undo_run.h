@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "cli/jobs/job_wait.h"
@@ -32,6 +33,7 @@ class UndoRun {
   const Console& console_;
   bool has_restored_ = false;
   bool has_merged_ = false;
+  std::set<std::string> failed_;  // Paths whose jobs have failed.
   Status first_failure_;
   std::map<std::string, std::string> missing_;  // Source path and cause.
 };

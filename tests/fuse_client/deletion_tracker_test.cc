@@ -85,6 +85,14 @@ TEST_F(DeletionTrackerTest, AJournalIsTemporaryForTheThreadThatHasJustClosedIt) 
   EXPECT_FALSE(IsTemporary(1, "db-journal"));
 }
 
+TEST_F(DeletionTrackerTest, AnOwnLogIsNotTemporaryWhileItIsOpen) {
+  Start(1, "python3");
+  tracker_.OnCreated(1, kDirectory, "db-wal");
+  EXPECT_FALSE(IsTemporary(1, "db-wal"));
+  tracker_.OnClosed(2, InodeId(77), /*was_writable=*/true);
+  EXPECT_TRUE(IsTemporary(1, "db-wal"));
+}
+
 TEST_F(DeletionTrackerTest, ABusyThreadIsLookedUpOnce) {
   Start(1, "sqlite3");
   for (int i = 0; i < 100; ++i) {

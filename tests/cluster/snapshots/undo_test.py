@@ -84,6 +84,30 @@ def a_journal_stays_removed_although_its_directory_was_listed():
             assert shell("sqlite3 db 'SELECT count(*) FROM t'", top) == "3\n"
 
 
+def a_database_never_gets_the_log_of_another_version():
+    create = "'PRAGMA journal_mode = WAL' 'CREATE TABLE t(n)' >/dev/null"
+    crash = "sqlite3 db '.dbconfig no_ckpt_on_close on'"
+    with cluster(**SMALL) as c:
+        for number, (script, code) in enumerate((
+                (f"rm db; sqlite3 db {create}; mv db ../new", 0),
+                ("cp -p db ../copy; sqlite3 db 'DELETE FROM t'; cp -p ../copy db; rm db", 0),
+                (f"rm db; {CAIRN} sync .; {crash} {create}; mv db ../new; "
+                 "python3 -c 'import os; os.remove(\"db-wal\")'; mv db-shm ..", 7))):
+            top = make(c.mount / str(number), "readme")
+            shell(f"sqlite3 db {create} 'INSERT INTO t VALUES (1)'; {script}", top)
+            restored = cairn("trash", "restore", top, "--since", "1h")
+            assert (restored.returncode, names(top)) == (code, ["db", "readme"]), (script, restored)
+            assert shell("sqlite3 db 'SELECT count(*) FROM t'", top) == "1\n"
+
+        shell(f"""sqlite3 db 'INSERT INTO t VALUES (randomblob(3000000))'
+                  {crash} 'INSERT INTO t VALUES (3)'; rm db*""", top)
+        c.cairn("quota", "set", top, "--bytes", "2M")
+        assert cairn("trash", "restore", top / "db").returncode != 0 and names(top) == ["readme"]
+        c.cairn("quota", "set", top, "--bytes", "9M")
+        trash("restore", top / "db")
+        assert shell("sqlite3 db 'SELECT count(*) FROM t'", top) == "3\n"
+
+
 def a_database_comes_back_with_its_own_log_and_no_other():
     with_log = ("sqlite3 db '.dbconfig no_ckpt_on_close on' 'CREATE TABLE t(n)' "
                 "'PRAGMA journal_mode = WAL' 'INSERT INTO t VALUES (1)' >/dev/null")
@@ -384,6 +408,7 @@ def files_that_a_reader_closes_meanwhile_come_back():
 
 if __name__ == "__main__":
     main(a_journal_stays_removed_although_its_directory_was_listed,
+         a_database_never_gets_the_log_of_another_version,
          journals_and_lock_files_stay_removed, a_database_comes_back_with_its_own_log_and_no_other,
          what_a_restore_leaves_in_the_trash_is_named_and_stays_there,
          find_and_xargs_are_one_deletion_and_a_loop_is_several,
