@@ -100,6 +100,11 @@ Status NothingToRestore(const std::string& path, const TrashTree& tree,
                          "it is a symbolic link: give {}/ for the directory that it points to",
                          Printable(path));
   }
+  const auto entry = std::ranges::find(tree.items, criteria.entry, &v1::TrashItem::id);
+  if (entry != tree.items.end() && !entry->path().empty() && tree.named_depth == 0) {
+    return Status::Error(ErrorCode::kNotFound, "entry {} lies below it: give its own path, {}",
+                         criteria.entry, QuotedPath(PathOfTrashItem(path, entry->path())));
+  }
   if (!tree.is_live_directory || criteria.entry != 0) {
     return Status::Error(ErrorCode::kNotFound, "the trash has no {}{}",
                          tree.items.empty() ? "" : "such entry of ",
@@ -122,12 +127,24 @@ Status NothingToRestore(const std::string& path, const TrashTree& tree,
                        tree.is_in_place ? " and whose name is free; see --to PATH" : "");
 }
 
+// `find -exec rm` and `xargs rm` are recorded under their own names.
+void MentionLaunchersOfRm(const TrashTree& tree, uint64_t since_ms, UndoChoice& choice) {
+  for (const TrashDeletion& deletion : GroupDeletions(tree.items)) {
+    const v1::TrashItem& last = deletion.newest();
+    if (deletion.IsByCommand() && last.deletion().program() != "rm" &&
+        last.removed_ms() >= since_ms)
+      choice.others.push_back(deletion);
+  }
+}
+
 Result<PathUndo> PrepareUndo(const std::string& path, const std::optional<std::string>& to,
                              const UndoCriteria& criteria) {
   PathUndo undo;
   ASSIGN_OR_RETURN(undo.scope, UndoScope::Fetch(path, to));
   const TrashTree& tree = undo.scope->tree();
   ASSIGN_OR_RETURN(undo.choice, ChooseUndo(tree, criteria));
+  if (criteria.program == "rm" && !undo.choice.chosen.empty())
+    MentionLaunchersOfRm(tree, criteria.since_ms.value_or(0), undo.choice);
   ASSIGN_OR_RETURN(undo.plan, PlanUndo(tree, criteria, undo.choice.chosen));
   RETURN_IF_ERROR(undo.scope->target_status());
   const bool is_unclear = undo.choice.chosen.empty() && !undo.choice.others.empty();

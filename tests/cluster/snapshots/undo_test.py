@@ -212,6 +212,16 @@ def a_user_restores_patterns_several_paths_and_into_recreated_directories():
         assert names(c.mount / "rest") == ["a.tex"]
 
 
+def the_answer_points_to_entries_that_the_options_miss():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "first", "second")
+        shell("rm first; echo second | xargs rm", top)
+        restored = trash("restore", top, "--since", "1h", "--program", "rm")
+        assert re.search("not undoing .* xargs", restored.stderr) and names(top) == ["first"]
+        entry = json.loads(trash("ls", top, "--json").stdout)
+        assert_fails(cairn("trash", "restore", top, "--id", entry["id"]), 3, "top/second")
+
+
 def a_removed_tree_is_not_mixed_with_its_successor():
     with cluster(**SMALL) as c:
         for number, removal in enumerate(["rm -r top", "rm -r top/*"]):
@@ -419,4 +429,5 @@ if __name__ == "__main__":
          a_running_database_is_not_split_from_its_log,
          removals_that_another_mount_has_queued_are_undone,
          a_removed_tree_is_not_mixed_with_its_successor,
+         the_answer_points_to_entries_that_the_options_miss,
          purged_and_emptied_files_are_reported, files_that_a_reader_closes_meanwhile_come_back)
