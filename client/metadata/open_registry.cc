@@ -135,6 +135,11 @@ bool OpenRegistry::IsExtended(InodeId inode) const {
   return extended_.contains(inode) && !tainted_.contains(inode);
 }
 
+bool OpenRegistry::MustEndIntent(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  return IsExtended(inode);
+}
+
 bool OpenRegistry::IsTainted(SessionId session, InodeId inode) const {
   absl::MutexLock lock(&mu_);
   return session == session_ && tainted_.contains(inode);

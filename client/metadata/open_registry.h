@@ -77,6 +77,8 @@ class OpenRegistry {
   // Returns whether any handle of the session may have left uncommitted bytes past the file's size.
   // The write intent then lasts as long as the session (rule L5).
   bool IsTainted(SessionId session, InodeId inode) const;
+  // Returns whether the write intent of an earlier open ends only with the next Close.
+  bool MustEndIntent(InodeId inode) const;
   // Returns all held inodes, for a leader that is to hear of them.
   std::vector<InodeId> Held();
   // Sets how many held files are idle: they have no handle and are kept for the next open.

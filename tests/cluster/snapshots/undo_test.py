@@ -222,6 +222,22 @@ def the_answer_points_to_entries_that_the_options_miss():
         assert_fails(cairn("trash", "restore", top, "--id", entry["id"]), 3, "top/second")
 
 
+def a_name_of_a_file_that_was_just_closed_comes_back():
+    """After fsync, only the report of the close tells the leader that the writing has ended."""
+    with cluster(mounts=2, **SMALL) as c:
+        top = make(c.mount / "top", "readme")
+        for number in range(10):
+            with open(top / str(number), "wb", buffering=0) as file:
+                file.write(b"x")
+                assert (c.mounts[1] / f"top/{number}").exists()  # Ends the delegation.
+                file.write(b"x")
+                os.fsync(file)
+            assert (top / str(number)).read_bytes() == b"xx"
+        shell(f"{CAIRN} sync .; cp -al top links; rm -r links", c.mount)
+        trash("restore", c.mounts[1] / "links")
+        assert names(c.mount / "links") == names(top)
+
+
 def a_removed_tree_is_not_mixed_with_its_successor():
     with cluster(**SMALL) as c:
         for number, removal in enumerate(["rm -r top", "rm -r top/*"]):
@@ -429,5 +445,6 @@ if __name__ == "__main__":
          a_running_database_is_not_split_from_its_log,
          removals_that_another_mount_has_queued_are_undone,
          a_removed_tree_is_not_mixed_with_its_successor,
+         a_name_of_a_file_that_was_just_closed_comes_back,
          the_answer_points_to_entries_that_the_options_miss,
          purged_and_emptied_files_are_reported, files_that_a_reader_closes_meanwhile_come_back)
