@@ -159,8 +159,7 @@ void FileTable::OnMaybeIdle(FileState& file) {
 bool FileTable::MayStayOpen(InodeId inode, const FileWriter::IdleState& state) const {
   return leases_->MayRead(inode) && state.intent == IntentState::kNone &&
          state.unreported_error.ok() && state.attributes.links() > 0 &&
-         !session_->opens().IsUnreported(inode) &&
-         !session_->opens().MustEndIntent(inode);
+         !session_->opens().IsUnreported(inode) && !session_->opens().MustEndIntent(inode);
 }
 
 bool FileTable::CloseIfIdle(InodeId inode, bool by_caller) {

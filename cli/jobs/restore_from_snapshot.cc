@@ -282,6 +282,13 @@ void WarnOfNewOwner(const std::string& source, const Console& console) {
                  "keeps their owners\n";
 }
 
+void WarnOfNewParent(const std::filesystem::path& parent, const Console& console) {
+  console.err << fmt::format(
+      "cairn: {} was created without any quota, layout or trash time that it had: restore it with "
+      "--replace to get those\n",
+      Printable(parent.string()));
+}
+
 Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                                         const Console& console) {
   if (options.path.empty() || (options.to && options.to->empty())) {
@@ -334,6 +341,7 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   Result<ExitCode> code = prepared.ok()
                               ? RestoreWithJournals(mount, request, journals, options.job, console)
                               : Fail(prepared);
+  if (code && !made.empty()) WarnOfNewParent(made.front(), console);
   if (code || MayStillSucceed(code.error())) return code;
   for (; !made.empty(); made.pop_back()) (void)::rmdir(made.back().c_str());
   return code;

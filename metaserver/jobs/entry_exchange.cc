@@ -59,6 +59,23 @@ Status TakeOverSettings(const v1::InodeRecord& hidden, InodeId live, MetadataTra
   return MergeSettings(std::move(source), live, txn);
 }
 
+// A directory that was created again gets the trash time and the layout of the removed one, unless
+// it has its own.
+Status TakeOverPolicies(const v1::InodeRecord& restored, v1::InodeRecord& live,
+                        const ReadView& view) {
+  const auto& former = restored.former_inodes();
+  if (former.empty() || former[0] == live.attributes().inode()) return OkStatus();
+  if (restored.has_trash_seconds() && !live.has_trash_seconds()) {
+    live.set_trash_seconds(restored.trash_seconds());
+  }
+  if (!restored.has_layout_policy()) return OkStatus();
+  ASSIGN_OR_RETURN(const v1::InodeRecord parent, LoadDirectory(view, InodeId(live.parent())));
+  if (live.layout_policy().SerializeAsString() == parent.layout_policy().SerializeAsString()) {
+    *live.mutable_layout_policy() = restored.layout_policy();
+  }
+  return OkStatus();
+}
+
 // It lives for one command.
 class EntryExchange {
  public:
@@ -178,6 +195,7 @@ class EntryExchange {
       const v1::Caller& caller = job_.order().caller();
       if (IsOwner(live.attributes(), caller) && IsOwner(restored.attributes(), caller)) {
         RETURN_IF_ERROR(RestoreAttributes(restored.attributes(), *live.mutable_attributes(), txn_));
+        RETURN_IF_ERROR(TakeOverPolicies(restored, live, txn_));
         txn_.NoteEvent(v1::CHANGE_CHANGED, live);
       }
     }

@@ -267,6 +267,23 @@ def a_nearly_full_metaserver_does_not_get_replaced_files_to_purge():
         assert "metaserver's disk is too full" in refused.stderr and (top / "new").exists(), refused
 
 
+def a_recreated_directory_gets_its_layout_and_trash_time_back():
+    def policies():
+        return run(CAIRN, "layout", "show", top).stdout, trash("ls", top).stdout.splitlines()[-1]
+
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "urgent")
+        inherited = policies()
+        c.cairn("layout", "set", top, "--chunk-size", "1M")
+        trash("set", top, "--keep", "7d")
+        own = policies()
+        snapshot("create", c.mount, "good")
+        run("rm", "-r", top)
+        assert "--replace" in run(CAIRN, "snapshot", "restore", top / "urgent", "good").stderr
+        snapshot("restore", top, "good", "--replace")
+        assert policies() == own != inherited, policies()
+
+
 def restored_files_are_guarded_as_before():
     with cluster(**SMALL) as c:
         c.root.chmod(0o755)
@@ -457,6 +474,7 @@ if __name__ == "__main__":
          renames_and_full_disks_cause_no_false_success,
          a_nearly_full_metaserver_does_not_get_replaced_files_to_purge,
          restored_files_are_guarded_as_before,
+         a_recreated_directory_gets_its_layout_and_trash_time_back,
          what_was_created_again_hides_nothing, a_mounted_directory_stays_in_a_large_tree,
          a_path_is_found_after_renames_and_a_refusal_leaves_nothing,
          the_clone_of_a_tree_keeps_access_times, restored_jobs_keep_their_order,
