@@ -269,7 +269,10 @@ def a_nearly_full_metaserver_does_not_get_replaced_files_to_purge():
 
 def a_recreated_directory_gets_its_layout_and_trash_time_back():
     def policies():
-        return run(CAIRN, "layout", "show", top).stdout, trash("ls", top).stdout.splitlines()[-1]
+        (top / "probe").mkdir()
+        kept = json.loads(trash("set", top / "probe", "--keep", "inherit", "--json").stdout)
+        (top / "probe").rmdir()
+        return run(CAIRN, "layout", "show", top).stdout, kept["keep_seconds"]
 
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", "urgent")
