@@ -46,7 +46,7 @@ class Soak:
                 return
         self._report.log("scrub")  # No workload reads the trash, or every snapshot.
         with self._checking("scrub"):
-            self._cluster.admin("scrub", "start", "--wait")
+            eventually(self._scrub)
         await_healthy(self._cluster)
         self._delete_everything()
         self._report.log(f"waiting up to {RELEASE_SECONDS} s for the footprint to return")
@@ -105,6 +105,19 @@ class Soak:
         with self._checking("metadata"):
             self._cluster.admin("meta", "hash")
             self._cluster.admin("fsck")
+
+    def _scrub(self) -> list[str]:
+        """The balance goes on in a healthy cluster, and a replica that it moves is not compared."""
+        moves = self._cluster.count_moves()
+        result = self._cluster.admin("scrub", "start", "--wait", "--json", check=False)
+        if result.returncode == 0:
+            return []
+        verdict = json.loads(result.stdout.splitlines()[-1])
+        assert verdict.get("done") and not verdict["damaged_chunks"] and not verdict["diverged"], \
+            result
+        eventually(lambda: [] if self._cluster.count_moves() > moves else
+                   [f"no placement group has moved, but the scrub was incomplete: {verdict}"], 60)
+        return ["placement groups keep moving"]
 
     def _check_lost_writes(self, since: float) -> None:
         losses = collections.Counter(self._cluster.lost_writes()) - self._judged_losses

@@ -81,6 +81,11 @@ class TeamCluster:
         return [*((f"/{path}", cause) for path, cause in writes),
                 *((f"/{path}", "a queued change may be lost") for path in changes)]
 
+    def count_moves(self) -> int:
+        """How often the leaders have changed the members of placement groups."""
+        return sum(log.read_text(errors="replace").count("placement groups moved on")
+                   for log in self.logs.glob("meta*.log"))
+
     def admin(self, *words: object, check: bool = True) -> subprocess.CompletedProcess[str]:
         return run(*self.network.enter("admin"), self.bin / "cairn", *words,
                    "--dir", self.root / "admin", check=check, timeout=900)
