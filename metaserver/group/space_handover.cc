@@ -7,13 +7,18 @@
 #include "common/logging.h"
 
 namespace cairn {
+namespace {
+
+constexpr uint64_t kMaxLagOfSuccessor = 100;  // In log entries.
+
+}  // namespace
 
 bool IsShortOfSpaceToLead(const DiskSpace& writable) {
   return writable.available_bytes < MetadataReserveOf(writable.total_bytes);
 }
 
 std::optional<ServerId> ChooseLeaderWithSpace(std::span<const v1::ListMetaserversResponse> others,
-                                              size_t voter_count) {
+                                              size_t voter_count, LogIndex commit) {
   const v1::ListMetaserversResponse* best = nullptr;
   size_t with_space = 0;
   for (const v1::ListMetaserversResponse& other : others) {
@@ -21,7 +26,9 @@ std::optional<ServerId> ChooseLeaderWithSpace(std::span<const v1::ListMetaserver
     if (other.disk_available_bytes() <= 2 * MetadataReserveOf(other.disk_total_bytes())) continue;
     if (other.role() != "follower" || !other.trouble().empty()) continue;
     ++with_space;
-    if (!other.findings().empty()) continue;
+    // Changes wait until the successor has caught up.
+    if (!other.findings().empty() || other.last_index() + kMaxLagOfSuccessor < commit.value)
+      continue;
     if (best == nullptr || other.disk_available_bytes() > best->disk_available_bytes())
       best = &other;
   }
@@ -38,7 +45,8 @@ void HandOverForSpace(RaftNode& node, const SuccessorWatch::Ask& ask) {
     auto answer = ask(address);
     if (answer && answer->server() == id.value) others.push_back(*std::move(answer));
   }
-  const auto next = ChooseLeaderWithSpace(others, status.core.membership.voters.size());
+  const auto next =
+      ChooseLeaderWithSpace(others, status.core.membership.voters.size(), status.core.commit);
   if (!next) return;
   const Status begun = node.TransferLeadership(*next);
   LOG_WARN("the disk is nearly full, so another member should lead server={} result={}", *next,

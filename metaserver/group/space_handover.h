@@ -18,9 +18,9 @@ bool IsShortOfSpaceToLead(const DiskSpace& writable);
 
 // Returns the one of the `others` with the most space, if a quorum of the voters has enough.
 // Without that quorum, its changes would fill the other disks until not even a removal could
-// commit.
+// commit. A member whose log ends far before `commit` is not chosen.
 std::optional<ServerId> ChooseLeaderWithSpace(std::span<const v1::ListMetaserversResponse> others,
-                                              size_t voter_count);
+                                              size_t voter_count, LogIndex commit = LogIndex());
 
 // Asks the other voters for their space, so it blocks. Does nothing unless `node` leads.
 void HandOverForSpace(RaftNode& node, const SuccessorWatch::Ask& ask);

@@ -26,6 +26,13 @@ TEST(SpaceHandoverTest, TheHealthyFollowerWithTheMostSpaceLeads) {
   EXPECT_EQ(ChooseLeaderWithSpace(followers, 3), ServerId(2));
 }
 
+TEST(SpaceHandoverTest, ALaggingFollowerDoesNotLead) {
+  auto followers = FollowersWithMiB({600, 900});
+  EXPECT_FALSE(ChooseLeaderWithSpace(followers, 3, LogIndex(5000)));
+  followers[0].set_last_index(4990);
+  EXPECT_EQ(ChooseLeaderWithSpace(followers, 3, LogIndex(5000)), ServerId(2));
+}
+
 TEST(SpaceHandoverTest, AQuorumMustHaveSpace) {
   EXPECT_FALSE(ChooseLeaderWithSpace({}, 1));
   EXPECT_FALSE(ChooseLeaderWithSpace(FollowersWithMiB({900}), 3));
