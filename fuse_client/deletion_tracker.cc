@@ -45,12 +45,21 @@ void DeletionTracker::OnCreated(uint32_t thread, InodeId directory, std::string_
 void DeletionTracker::OnListed(uint32_t thread, InodeId directory) {
   const absl::MutexLock lock(&mu_);
   ++listings_[MixBits(directory.value) % kSlots];
-  if (closings_[thread % kSlots].thread == thread) closings_[thread % kSlots] = {};
+  closings_.erase(thread);
 }
 
 void DeletionTracker::OnClosed(uint32_t thread, InodeId file, bool was_writable) {
   const absl::MutexLock lock(&mu_);
-  closings_[thread % kSlots] = was_writable ? Closing{thread, file} : Closing();
+  closings_.erase(thread);
+  if (!was_writable) return;
+  const BootTime now = clock_.Now();
+  // A count, because the size may stay at a power of two.
+  if (++closes_ % kSlots == 0) {
+    absl::erase_if(closings_, [now](const auto& entry) {
+      return now - entry.second.seen > kPauseThatEndsDeletion;
+    });
+  }
+  closings_[thread] = {file, now};
 }
 
 // `find -exec rm` and `xargs rm` start many processes for one act, so the launcher is the actor.
@@ -123,9 +132,11 @@ bool DeletionTracker::IsOwnUnlistedFile(uint32_t thread, InodeId directory, std:
 
 bool DeletionTracker::HasJustClosed(std::optional<uint32_t> thread, InodeId file) {
   const absl::MutexLock lock(&mu_);
-  return file != InodeId() && std::ranges::any_of(closings_, [&](const Closing& closing) {
-           return closing.file == file && (!thread || closing.thread == *thread);
-         });
+  if (!thread) {
+    return std::ranges::any_of(closings_, [file](auto& each) { return each.second.file == file; });
+  }
+  const auto closing = closings_.find(*thread);
+  return closing != closings_.end() && closing->second.file == file;
 }
 
 // A database that commits or recovers closes its journal and removes it at once, whoever has

@@ -58,8 +58,8 @@ class DeletionTracker {
     uint32_t thread = 0;
   };
   struct Closing {
-    uint32_t thread = 0;
     InodeId file;
+    BootTime seen{};
   };
 
   bool IsOwnUnlistedFile(uint32_t thread, InodeId directory, std::string_view name);
@@ -80,7 +80,8 @@ class DeletionTracker {
   std::array<uint64_t, kSlots> listings_ ABSL_GUARDED_BY(mu_){};
   // The file that each thread has closed last, if it was writable and the thread has listed nothing
   // since.
-  std::array<Closing, kSlots> closings_ ABSL_GUARDED_BY(mu_){};
+  absl::flat_hash_map<uint32_t, Closing> closings_ ABSL_GUARDED_BY(mu_);
+  uint64_t closes_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace cairn::fuse

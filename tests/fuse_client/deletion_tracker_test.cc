@@ -85,6 +85,15 @@ TEST_F(DeletionTrackerTest, AJournalIsTemporaryForTheThreadThatHasJustClosedIt) 
   EXPECT_FALSE(IsTemporary(1, "db-journal"));
 }
 
+TEST_F(DeletionTrackerTest, OtherThreadsDoNotHideThatAJournalWasClosed) {
+  Start(1, "python3");
+  tracker_.OnClosed(1, InodeId(77), /*was_writable=*/true);
+  for (uint32_t thread = 2; thread < 10000; ++thread) {
+    tracker_.OnClosed(thread, InodeId(78), /*was_writable=*/true);
+  }
+  EXPECT_TRUE(IsTemporary(1, "db-journal"));
+}
+
 TEST_F(DeletionTrackerTest, AnOwnLogIsNotTemporaryWhileItIsOpen) {
   Start(1, "python3");
   tracker_.OnCreated(1, kDirectory, "db-wal");
