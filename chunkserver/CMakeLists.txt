@@ -4,7 +4,8 @@ cairn_library(cairn_chunkstore
           store/chunk_format.cc
           store/chunk_index.cc store/chunk_reader.cc store/chunk_recovery.cc store/chunk_sealer.cc
           store/chunk_store.cc store/chunk_table.cc store/chunk_writer.cc store/disk_health.cc store/group_usage.cc
-          store/index_database.cc store/set_aside.cc store/store_parts.cc store/unsealed_chunks.cc store/write_plan.cc
+          store/index_database.cc store/set_aside.cc store/sparse_chunks.cc
+          store/store_parts.cc store/unsealed_chunks.cc store/write_plan.cc
           store/written_file.cc store/chunk_journal.cc store/journaled_blocks.cc store/write_behind.cc store/salvage.cc
           store/overruled_chunks.cc store/file_sweep.cc store/recent_changes.cc store/sealed_sums.cc
           store/presence_cache.cc store/diverged_pieces.cc

@@ -89,6 +89,9 @@ class WatchedFileSystem final : public FileSystem {
   Result<bool> HasOtherLinks(const std::string& path) override {
     return Watched(calls_, [&] { return below_.HasOtherLinks(path); });
   }
+  std::optional<uint64_t> AllocatedBytes(const std::string& path) override {
+    return Watched(calls_, [&] { return below_.AllocatedBytes(path); });
+  }
   Result<std::vector<std::string>> List(const std::string& directory) override {
     return Watched(calls_, [&] { return below_.List(directory); });
   }

@@ -135,6 +135,9 @@ class FaultyFileSystem final : public FileSystem {
   Result<bool> HasOtherLinks(const std::string& path) override {
     return below_.HasOtherLinks(path);
   }
+  std::optional<uint64_t> AllocatedBytes(const std::string& path) override {
+    return below_.AllocatedBytes(path);
+  }
   Result<std::vector<std::string>> List(const std::string& directory) override {
     RETURN_IF_ERROR(Consult(plan_, FaultOperation::kRead, directory).status);
     return below_.List(directory);

@@ -96,6 +96,10 @@ class FileSystem {
   }
   // Returns false for an absent file.
   virtual Result<bool> HasOtherLinks(const std::string& /*path*/) { return false; }
+  // Returns the space that the file occupies, or nothing if it is absent or that is unknown.
+  virtual std::optional<uint64_t> AllocatedBytes(const std::string& /*path*/) {
+    return std::nullopt;
+  }
   virtual Result<std::vector<std::string>> List(const std::string& directory) = 0;  // sorted names
   // Also true if memory was too short to look, so that nothing is taken for lost because of that.
   virtual bool Exists(const std::string& path) = 0;

@@ -245,6 +245,12 @@ class PosixFileSystem final : public FileSystem {
     return Fail(Failure("stat", path));
   }
 
+  std::optional<uint64_t> AllocatedBytes(const std::string& path) override {
+    struct stat attributes {};
+    if (::stat(path.c_str(), &attributes) != 0) return std::nullopt;
+    return static_cast<uint64_t>(attributes.st_blocks) * S_BLKSIZE;
+  }
+
   Result<std::vector<std::string>> List(const std::string& directory) override {
     std::unique_ptr<DIR, int (*)(DIR*)> stream(opendir(directory.c_str()), closedir);
     if (stream == nullptr) return Fail(Failure("list", directory));

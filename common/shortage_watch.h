@@ -43,6 +43,9 @@ class ShortageWatch final : public FileSystem {
   Status Rename(const std::string& from, const std::string& to) override;
   Status Link(const std::string& from, const std::string& to) override;
   Result<bool> HasOtherLinks(const std::string& path) override;
+  std::optional<uint64_t> AllocatedBytes(const std::string& path) override {
+    return below_.AllocatedBytes(path);
+  }
   Result<std::vector<std::string>> List(const std::string& directory) override;
   bool Exists(const std::string& path) override;
   Status SyncDirectory(const std::string& directory) override;

@@ -60,6 +60,7 @@ class ChunkFiles {
 
   Status Link(ChunkId from, ChunkId to) { return files_.Link(Path(from), Path(to)); }
   Result<bool> HasOtherLinks(ChunkId id) { return files_.HasOtherLinks(Path(id)); }
+  std::optional<uint64_t> AllocatedBytes(ChunkId id) { return files_.AllocatedBytes(Path(id)); }
 
   Result<bool> Exists(ChunkId id) { return HasFile(files_, Path(id)); }
   // The chunk's file becomes the file set aside, or the other way round. False: there was none.

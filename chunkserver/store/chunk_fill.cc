@@ -7,6 +7,7 @@
 
 #include "chunkserver/store/chunk_change.h"
 #include "chunkserver/store/chunk_writer.h"
+#include "chunkserver/store/sparse_chunks.h"
 #include "common/crc32c.h"
 
 namespace cairn {
@@ -109,14 +110,7 @@ Status AdmitFill(StoreParts& parts, Chunk& chunk, const ChunkWrite& write, const
 // A hole over a lower layer stays present, so that it hides that layer, but takes no space.
 Status PunchPresent(StoreParts& parts, Chunk& chunk, const FillPlan& plan) {
   // A chunk without blocks is not an absent one (rule C10), and has a file as any other.
-  ASSIGN_OR_RETURN(const std::shared_ptr<File> file, OpenToChange(parts, chunk));
-  RETURN_IF_ERROR(EraseBlocks(parts, chunk, plan.added));
-  const uint64_t end = plan.added.empty() ? 0 : (uint64_t{plan.added.back()} + 1) * kBlockSize;
-  ASSIGN_OR_RETURN(const uint64_t size, chunk.FileSize());
-  if (size < end) {
-    RETURN_IF_ERROR(file->Truncate(end));
-    chunk.NoteWritten(end);
-  }
+  RETURN_IF_ERROR(PunchPresentBlocks(parts, chunk, plan.added));
   return EraseBlocks(parts, chunk, plan.zeroed);
 }
 

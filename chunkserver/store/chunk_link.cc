@@ -4,6 +4,8 @@
 #include <vector>
 
 #include "chunkserver/store/chunk_change.h"
+#include "chunkserver/store/chunk_reader.h"
+#include "chunkserver/store/sparse_chunks.h"
 
 namespace cairn {
 namespace {
@@ -21,7 +23,9 @@ Status CopyCrcs(Chunk& source, uint32_t chunk_size, BlockEdits& target) {
   return OkStatus();
 }
 
-Status CopyPresentBlocks(Chunk& chunk, File& copy) {
+Status CopyPresentBlocks(StoreParts& parts, Chunk& chunk, File& copy) {
+  ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> blocks, BlocksOf(parts, chunk));
+  const bool is_sparse = blocks && IsSparse(parts, *blocks);
   ASSIGN_OR_RETURN(const uint64_t size, chunk.FileSize());
   BlockEdits rows(chunk);
   std::vector<std::byte> bytes(kBlockSize);
@@ -29,7 +33,7 @@ Status CopyPresentBlocks(Chunk& chunk, File& copy) {
     ASSIGN_OR_RETURN(const auto crc, rows.OldCrc(static_cast<uint32_t>(offset / kBlockSize)));
     if (!crc) continue;
     RETURN_IF_ERROR(chunk.ReadBytes(offset, bytes));
-    RETURN_IF_ERROR(copy.Write(offset, bytes));
+    if (!is_sparse || !IsAllZeros(bytes)) RETURN_IF_ERROR(copy.Write(offset, bytes));
   }
   return copy.Truncate(size);
 }
@@ -39,7 +43,7 @@ Status ReplaceWithCopy(StoreParts& parts, Chunk& chunk) {
   const AsideFile temporary{chunk.id(), 1};  // Its date makes it the first to expire.
   (void)parts.files.RemoveAside(temporary).ok();
   ASSIGN_OR_RETURN(const std::unique_ptr<File> copy, parts.files.CreateAside(temporary));
-  if (Status copied = CopyPresentBlocks(chunk, *copy); !copied.ok()) {
+  if (Status copied = CopyPresentBlocks(parts, chunk, *copy); !copied.ok()) {
     (void)parts.files.RemoveAside(temporary).ok();
     return copied;
   }

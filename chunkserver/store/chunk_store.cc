@@ -16,6 +16,7 @@
 #include "chunkserver/store/presence_cache.h"
 #include "chunkserver/store/salvage.h"
 #include "chunkserver/store/set_aside.h"
+#include "chunkserver/store/sparse_chunks.h"
 #include "chunkserver/store/store_parts.h"
 #include "common/crc32c.h"
 
@@ -138,7 +139,9 @@ class LocalChunkStore final : public ChunkStore {
     RETURN_IF_ERROR(parts_.health.Check());
     std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
     absl::ReaderMutexLock lock(&chunk->mu);
-    return Noted(BlocksOf(parts_, *chunk));
+    ASSIGN_OR_RETURN(std::optional<ChunkBlocks> blocks, Noted(BlocksOf(parts_, *chunk)));
+    if (blocks) blocks->info.is_sparse = IsSparse(parts_, *blocks);
+    return blocks;
   }
   Result<ChunkPresencePtr> LoadPresence(ChunkId id) override {
     RETURN_IF_ERROR(parts_.health.Check());

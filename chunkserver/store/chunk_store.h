@@ -94,6 +94,9 @@ struct ChunkInfo {
   bool sealed = false;
   uint32_t chunk_size = 0;  // bytes
   uint32_t present_blocks = 0;
+  // Some present blocks are holes over a lower layer. An install of such a chunk stores blocks of
+  // zeros without space. Of the store's answers, only Blocks() sets it.
+  bool is_sparse = false;
 };
 
 // Returns what the chunk adds to the content sum of its group. Copies for which that is equal have

@@ -5,6 +5,7 @@
 #include "chunkserver/store/chunk_change.h"
 #include "chunkserver/store/chunk_cut.h"
 #include "chunkserver/store/chunk_journal.h"
+#include "chunkserver/store/sparse_chunks.h"
 #include "chunkserver/store/write_plan.h"
 #include "common/crc32c.h"
 
@@ -68,6 +69,33 @@ ChunkRow RowOfInstall(const BlockInstall& install) {
   row.last_session = install.info.last_session;
   row.last_sequence = install.info.last_sequence;
   return row;
+}
+
+// Returns the blocks of the install that are to take no space, in ascending order.
+std::vector<uint32_t> HolesOf(const BlockInstall& install) {
+  std::vector<uint32_t> holes;
+  for (uint32_t i = 0; install.info.is_sparse && i < install.crcs.size(); ++i) {
+    if (IsAllZeros(install.data.subspan(size_t{i} * kBlockSize, kBlockSize))) {
+      holes.push_back(install.first_block + i);
+    }
+  }
+  return holes;
+}
+
+Status PlanInstall(const BlockInstall& install, const std::vector<uint32_t>& holes,
+                   WritePlan& plan) {
+  size_t next = 0;
+  const auto add_data_up_to = [&](size_t end) {
+    return plan.Build((install.first_block + next) * kBlockSize,
+                      install.data.subspan(next * kBlockSize, (end - next) * kBlockSize),
+                      install.crcs.subspan(next, end - next));
+  };
+  for (const uint32_t hole : holes) {
+    RETURN_IF_ERROR(add_data_up_to(hole - install.first_block));
+    next = hole - install.first_block;
+    RETURN_IF_ERROR(plan.edits().Set(hole, install.crcs[next++]));
+  }
+  return add_data_up_to(install.crcs.size());
 }
 
 }  // namespace
@@ -161,14 +189,22 @@ Status InstallChunkBlocks(StoreParts& parts, Chunk& chunk, const BlockInstall& i
                          row->chunk_size, install.chunk_size);
   }
   const uint64_t offset = uint64_t{install.first_block} * kBlockSize;
-  RETURN_IF_ERROR(AdmitBlocks(parts, chunk, offset, install.data.size(), install.ordered));
+  const std::vector<uint32_t> holes = HolesOf(install);
+  if (holes.empty()) {
+    RETURN_IF_ERROR(AdmitBlocks(parts, chunk, offset, install.data.size(), install.ordered));
+  } else {
+    const size_t data_bytes = install.data.size() - holes.size() * kBlockSize;
+    RETURN_IF_ERROR(parts.room.Admit(data_bytes, install.ordered));
+    if (!row) RETURN_IF_ERROR(parts.room.AdmitFile(install.ordered));
+  }
   RETURN_IF_ERROR(BeginChange(parts, chunk));
   ASSIGN_OR_RETURN(const bool had_bytes, IsAnyPresent(chunk, install.absent_blocks));
   WritePlan plan(parts, chunk);
-  RETURN_IF_ERROR(plan.Build(offset, install.data, install.crcs));
+  RETURN_IF_ERROR(PlanInstall(install, holes, plan));
   // This reads the index, which may fail, and so comes before the first byte changes.
   for (uint32_t block : install.absent_blocks) RETURN_IF_ERROR(plan.edits().Clear(block));
   RETURN_IF_ERROR(WriteExtents(parts, chunk, plan.extents()));
+  if (!holes.empty()) RETURN_IF_ERROR(PunchPresentBlocks(parts, chunk, holes));
   // What is copied is synced soon (rule C4): all of it at once would hold up clients' fsyncs.
   RETURN_IF_ERROR(chunk.StartWriteOut(offset, install.data.size()));
   RETURN_IF_ERROR(CommitChange(parts, chunk, RowOfInstall(install), plan.edits()));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "chunkserver/store/chunk_change.h"
+#include "chunkserver/store/sparse_chunks.h"
 #include "common/disk_room.h"
 #include "common/logging.h"
 
@@ -32,8 +33,7 @@ Status CopyBytesTo(Chunk& chunk, File& copy) {
   for (uint64_t offset = 0; offset < size_bytes; offset += kAsideCopyBytes) {
     piece.resize(std::min<uint64_t>(kAsideCopyBytes, size_bytes - offset));
     RETURN_IF_ERROR(chunk.ReadBytes(offset, piece));
-    const auto is_zero = [](std::byte value) { return value == std::byte{0}; };
-    if (std::all_of(piece.begin(), piece.end(), is_zero)) continue;
+    if (IsAllZeros(piece)) continue;
     RETURN_IF_ERROR(copy.Write(offset, piece));
   }
   return copy.Truncate(size_bytes);

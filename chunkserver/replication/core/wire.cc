@@ -69,6 +69,7 @@ v1::ChunkSummary SummaryOf(const ChunkInfo& info) {
   summary.set_last_sequence(info.last_sequence);
   summary.set_chunk_size(info.chunk_size);
   summary.set_present_blocks(info.present_blocks);
+  summary.set_is_sparse(info.is_sparse);
   return summary;
 }
 
@@ -81,6 +82,7 @@ ChunkInfo InfoOf(const v1::ChunkSummary& summary) {
   info.last_session = SessionId(summary.last_session());
   info.last_sequence = summary.last_sequence();
   info.chunk_size = summary.chunk_size();
+  info.is_sparse = summary.is_sparse();
   return info;
 }
 

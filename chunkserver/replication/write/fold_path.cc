@@ -1,8 +1,6 @@
 #include "chunkserver/replication/write/fold_path.h"
 
 #include <algorithm>
-#include <bit>
-#include <cstring>
 #include <deque>
 #include <map>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "chunkserver/replication/read/absence_check.h"
 #include "chunkserver/replication/write/own_call.h"
 #include "chunkserver/store/diverged_pieces.h"
+#include "chunkserver/store/sparse_chunks.h"
 
 namespace cairn {
 namespace {
@@ -32,18 +31,6 @@ v1::WriteChunkRequest HoleRequest(BlockRange blocks, bool hides_lower_layers) {
   hole.set_length(blocks.count() * kBlockSize);
   if (hides_lower_layers) hole.set_below(PackBits(std::vector<bool>(blocks.count(), true)));
   return hole;
-}
-
-bool IsAllZeros(std::span<const std::byte> bytes) {
-  return bytes.empty() || (bytes.front() == std::byte{0} &&
-                           std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
-}
-
-uint32_t CountStored(const LayerChunk& layer) {
-  uint32_t count = 0;
-  for (const uint64_t row : layer.presence->rows)
-    count += static_cast<uint32_t>(std::popcount(row));
-  return count;
 }
 
 }  // namespace
@@ -98,15 +85,22 @@ Status FoldPath::Count(Operation& operation) {
   ASSIGN_OR_RETURN(const Assignment assignment, CheckPrimary(fold.chunk()));
   v1::FoldChunksResponse& sums = operation.response;
   v1::FoldChunksResponse::Count& count = *sums.add_counts();
+  ASSIGN_OR_RETURN(const auto lower, OccupiedBlocks::Load(parts_.disk.store(), IdOf(fold.chunk())));
   if (operation.call.request().prune()) {
     ASSIGN_OR_RETURN(const auto hidden, PlanPrunePieces(parts_.disk.store(), fold));
-    count.set_hidden_blocks(CountBlocks(hidden));
+    for (const FoldPiece& piece : hidden) {
+      count.set_hidden_blocks(count.hidden_blocks() + lower.CountIn(piece.blocks));
+    }
     return OkStatus();
   }
   ASSIGN_OR_RETURN(const LayerView both, LoadFoldedChunks(parts_.disk.store(), fold));
   const std::deque<FoldPiece> pieces = PlanFoldPieces(both, fold);
-  const uint32_t stored = CountStored(both.layers().back());
-  const uint32_t shown = both.CountShown() - CountBlocks(pieces);
+  const BlockRange all = BlocksOf(0, fold.chunk().chunk_size());
+  const uint32_t stored = lower.CountIn(all);
+  uint32_t shown = 0;
+  for (const LayerRun& run : both.RunsOf(all)) {
+    if (run.layer == &both.layers().back()) shown += lower.CountIn(run.blocks);
+  }
   sums.set_lower_blocks(sums.lower_blocks() + stored);
   sums.set_hidden_blocks(sums.hidden_blocks() + stored - shown);
   count.set_added_blocks(CountAddedBlocks(both, pieces, parts_.disk.space().copies_on_write()));

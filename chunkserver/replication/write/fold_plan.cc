@@ -104,9 +104,20 @@ Result<std::deque<FoldPiece>> PlanPrunePieces(ChunkStore& store, const FoldOrder
   return pieces;
 }
 
-uint32_t CountBlocks(const std::deque<FoldPiece>& pieces) {
+Result<OccupiedBlocks> OccupiedBlocks::Load(ChunkStore& store, ChunkId id) {
+  OccupiedBlocks occupied;
+  ASSIGN_OR_RETURN(occupied.presence_, store.LoadPresence(id));
+  if (occupied.presence_->zero_rows.empty()) return occupied;
+  ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> blocks, store.Blocks(id));
+  occupied.is_sparse_ = blocks && blocks->info.is_sparse;
+  return occupied;
+}
+
+uint32_t OccupiedBlocks::CountIn(BlockRange range) const {
   uint32_t count = 0;
-  for (const FoldPiece& piece : pieces) count += piece.blocks.count();
+  for (uint32_t block = range.first; block < range.end; ++block) {
+    if (presence_->Has(block) && !(is_sparse_ && presence_->MayBeZeros(block))) ++count;
+  }
   return count;
 }
 

@@ -34,6 +34,15 @@ bool CanLink(const LayerView& both);
 // Returns the blocks of the lower chunk that no viewer shows, the longest run first.
 Result<std::deque<FoldPiece>> PlanPrunePieces(ChunkStore& store, const FoldOrder& fold);
 
-uint32_t CountBlocks(const std::deque<FoldPiece>& pieces);
+// The blocks of one chunk that take space. Holes over a lower layer are present, and take none.
+class OccupiedBlocks {
+ public:
+  static Result<OccupiedBlocks> Load(ChunkStore& store, ChunkId id);
+  uint32_t CountIn(BlockRange range) const;
+
+ private:
+  ChunkPresencePtr presence_;
+  bool is_sparse_ = false;
+};
 
 }  // namespace cairn

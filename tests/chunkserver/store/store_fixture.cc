@@ -80,6 +80,9 @@ class WatchedFiles final : public FileSystem {
   Result<bool> HasOtherLinks(const std::string& path) override {
     return below_.HasOtherLinks(path);
   }
+  std::optional<uint64_t> AllocatedBytes(const std::string& path) override {
+    return below_.AllocatedBytes(path);
+  }
   Result<std::vector<std::string>> List(const std::string& path) override {
     return below_.List(path);
   }

@@ -105,6 +105,29 @@ def removing_snapshots_at_90_percent_needs_bounded_space():
         c.cairn("fsck")
 
 
+def holes_over_a_snapshot_take_no_space_after_a_repair():
+    with cluster(chunkservers=3, copies=3, meta=1) as c:
+        top = c.mount / "top"
+        top.mkdir()
+        fill(top / "image", 24)
+        snapshot("create", top, "whole")
+        c.stop("chunk", 1)
+        run("fallocate", "-p", "-o", MIB, "-l", 22 * MIB, top / "image")
+        write_at(top / "image", 5 * MIB, os.urandom(MIB))
+        run("fallocate", "-l", 4 * MIB, c.mount / "reserved")
+        snapshot("create", top, "trimmed")
+        digest = sha256(top / "image")
+        c.start("chunk", 1)
+        c.wait_healthy()
+        assert 24 + 1 + 4 <= stored_mib(c) < 24 + 1 + 4 + 2, stored_mib(c)
+        c.cairn("scrub", "start", "--wait")
+        assert sha256(top / "image") == digest
+
+        write_at(top / "image", 6 * MIB, os.urandom(10 * MIB))
+        run(CAIRN, "sync", c.mount)
+        assert " 0 B" in snapshot("rm", top, "trimmed", "--dry-run"), "holes free nothing"
+
+
 def appended_chunks_are_not_copied_and_unseen_blocks_are_freed():
     with cluster(mounts=2, **SMALL) as c:
         top, empty = c.mount / "deep/top", stored_mib(c)
@@ -415,6 +438,7 @@ if __name__ == "__main__":
          the_trash_purges_what_frees_space_from_whoever_holds_most,
          a_dead_host_stops_only_the_trees_that_need_it,
          an_unaligned_hole_frees_space_on_a_full_disk,
+         holes_over_a_snapshot_take_no_space_after_a_repair,
          a_write_right_after_a_removal_gets_the_space,
          a_write_right_after_a_truncation_gets_the_space,
          a_write_right_after_snapshot_rm_gets_the_space,
