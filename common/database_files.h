@@ -8,7 +8,7 @@
 namespace cairn {
 
 inline constexpr std::string_view kJournalSuffixes[] = {"-journal", "-wal", "-shm", ".wal"};
-// A running program looks for these by path. SQLite does not reopen its own WAL.
+// A program that has the database open applies these if they appear beside it.
 inline constexpr std::string_view kHotJournalSuffixes[] = {"-journal", ".wal"};
 
 // Returns the path of the database if `path` is named like its journal, and otherwise "".
@@ -22,6 +22,17 @@ constexpr std::string_view DatabaseOfJournal(std::string_view path) {
 constexpr bool HasWholePages(auto size_bytes) {
   constexpr int kMinPageBytes = 512;
   return size_bytes % kMinPageBytes == 0;
+}
+
+// SQLite locks these bytes, whatever the file's name and size.
+constexpr bool IsSqliteLock(uint64_t first, uint64_t last) {
+  constexpr uint64_t kPendingByte = 0x40000000;
+  constexpr uint64_t kLockBytes = 512;
+  return first >= kPendingByte && last < kPendingByte + kLockBytes;
+}
+
+constexpr bool IsNamedLikeSqlite(std::string_view name) {
+  return name.ends_with(".db") || name.ends_with(".sqlite") || name.ends_with(".sqlite3");
 }
 
 // DuckDB locks its whole file while it runs, and LevelDB and RocksDB their file LOCK.

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -127,15 +128,47 @@ Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
               Printable(path.string()), Printable(name));
 }
 
+// Returns kInvalidArgument if the cluster is older than version 4.
+Status RestoreEmptyDirectory(const MountCaller& mount, const PlaceInSnapshot& place,
+                             const std::filesystem::path& below) {
+  v1::CloneRequest request;
+  request.set_is_restore(true);
+  request.set_nonce(RandomBits());
+  request.set_directory_source((place.snapshot / below).string());
+  request.set_target(below.string());
+  request.set_shown_source((place.directory / place.snapshot / below).string());
+  request.set_shown_target((place.directory / below).string());
+  std::ostringstream unused;
+  return internal::StatusOf(RunCloneRequest(mount, request, {}, Console{unused, unused}));
+}
+
+// A job would keep a mode that forbids the entry, and refuses a directory that is not readable.
+bool CanRestoreAsParent(const std::filesystem::path& then) {
+  struct stat was{};
+  return ::lstat(then.c_str(), &was) == 0 &&
+         (::geteuid() == 0 || (was.st_uid == ::geteuid() && (was.st_mode & S_IRWXU) == S_IRWXU));
+}
+
 // Adds the directories that it creates to `made`.
-Status MakeMissingParents(const PlaceInSnapshot& place, std::vector<std::filesystem::path>& made) {
-  std::filesystem::path now = place.directory;
-  std::filesystem::path then = place.directory / place.snapshot;
+Status MakeMissingParents(const MountCaller& mount, const PlaceInSnapshot& place,
+                          std::vector<std::filesystem::path>& made, const Console& console) {
+  std::filesystem::path below;
   for (const std::filesystem::path& name : place.rest.parent_path()) {
-    now /= name;
-    then /= name;
+    below /= name;
+    const std::filesystem::path now = place.directory / below;
+    const std::filesystem::path then = place.directory / place.snapshot / below;
     if (struct stat found{}; ::lstat(now.c_str(), &found) == 0) continue;
-    RETURN_IF_ERROR(MakeDirectoryLike(then, now));
+    Status status(ErrorCode::kInvalidArgument, "");
+    if (CanRestoreAsParent(then)) status = RestoreEmptyDirectory(mount, place, below);
+    if (status.code() == ErrorCode::kInvalidArgument) {
+      status = MakeDirectoryLike(then, now);
+      if (status.ok()) {
+        console.err << fmt::format(
+            "cairn: created {} without any quota, layout or trash time that it had\n",
+            Printable(now.string()));
+      }
+    }
+    RETURN_IF_ERROR(status);
     made.push_back(now);
   }
   return OkStatus();
@@ -282,13 +315,6 @@ void WarnOfNewOwner(const std::string& source, const Console& console) {
                  "keeps their owners\n";
 }
 
-void WarnOfNewParent(const std::filesystem::path& parent, const Console& console) {
-  console.err << fmt::format(
-      "cairn: {} was created without any quota, layout or trash time that it had: restore it with "
-      "--replace to get those\n",
-      Printable(parent.string()));
-}
-
 Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                                         const Console& console) {
   if (options.path.empty() || (options.to && options.to->empty())) {
@@ -337,11 +363,10 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   WarnOfSameName(place, options.name, console);
   if (!options.to) WarnOfNewOwner(request.shown_source(), console);
   std::vector<std::filesystem::path> made;
-  const Status prepared = options.to ? OkStatus() : MakeMissingParents(place, made);
+  const Status prepared = options.to ? OkStatus() : MakeMissingParents(mount, place, made, console);
   Result<ExitCode> code = prepared.ok()
                               ? RestoreWithJournals(mount, request, journals, options.job, console)
                               : Fail(prepared);
-  if (code && !made.empty()) WarnOfNewParent(made.front(), console);
   if (code || MayStillSucceed(code.error())) return code;
   for (; !made.empty(); made.pop_back()) (void)::rmdir(made.back().c_str());
   return code;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "common/printable.h"
+#include "metaserver/jobs/inode_copier.h"
 #include "metaserver/quotas/quota_keeper.h"
 #include "metaserver/quotas/standing.h"
 #include "metaserver/snapshots/past_view.h"
@@ -16,13 +17,15 @@
 namespace cairn {
 namespace {
 
-// Quotas and queues are the settings that can be copied.
+// Quotas and queues are the settings that can be copied. A frozen tree is never emptied, so it
+// cannot be stranded either.
 Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, const v1::TreeJobOrder& order,
                                               bool with_copyable) {
   std::set<InodeId> found;
   for (const uint64_t mounted : order.mounted_directories()) found.emplace(mounted);
-  for (const std::string_view prefix : {kSchedulePrefix, kSnapshotPrefix, schema::kQueuePrefix}) {
-    if (prefix == schema::kQueuePrefix && !with_copyable) continue;
+  std::vector<std::string_view> prefixes{kSchedulePrefix, kSnapshotPrefix};
+  if (with_copyable) prefixes.insert(prefixes.end(), {schema::kQueuePrefix, schema::kFreezePrefix});
+  for (const std::string_view prefix : prefixes) {
     RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, auto) {
       found.emplace(schema::KeyNumber(key.substr(1)));
       return true;
@@ -67,6 +70,12 @@ std::map<InodeId, std::set<InodeId>> FindPathsFrom(const ReadView& view, InodeId
   return children;
 }
 
+// A new directory inherits its parent's layout.
+bool HasOwnLayout(const v1::InodeRecord& directory, const v1::InodeRecord& parent) {
+  return directory.layout_policy().SerializeAsString() !=
+         parent.layout_policy().SerializeAsString();
+}
+
 }  // namespace
 
 Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(
@@ -100,6 +109,35 @@ Status MergeSettings(SourceEntry source, InodeId id, MetadataTransaction& txn) {
   if (quota) source.quota.reset();
   if (queue || !is_empty) source.queue.reset();
   RestoreSettings(source, id, txn);
+  return OkStatus();
+}
+
+void KeepPolicies(const ReadView& view, InodeId live_parent, const SourceEntry& source,
+                  v1::InodeRecord& copy) {
+  const auto entry = LoadEntry(view, live_parent, source.name);
+  const auto live = LoadDirectory(view, InodeId(entry ? entry->inode() : 0));
+  const auto parent = LoadDirectory(view, live_parent);
+  if (!live || !parent) return;
+  const bool is_same =
+      LiveInodeOf(InodeId(source.inode.attributes().inode())).value == entry->inode();
+  if (is_same) copy.clear_trash_seconds();
+  if (live->has_trash_seconds()) copy.set_trash_seconds(live->trash_seconds());
+  if (!is_same && !HasOwnLayout(*live, *parent)) return;
+  copy.clear_layout_policy();
+  if (live->has_layout_policy()) *copy.mutable_layout_policy() = live->layout_policy();
+}
+
+Status SucceedRestored(const ReadView& view, const v1::InodeRecord& restored,
+                       v1::InodeRecord& live) {
+  const auto& former = restored.former_inodes();
+  if (former.empty() || former[0] == live.attributes().inode()) return OkStatus();
+  for (const uint64_t inode : former) AddFormerInode(inode, live);
+  if (restored.has_trash_seconds() && !live.has_trash_seconds()) {
+    live.set_trash_seconds(restored.trash_seconds());
+  }
+  if (!restored.has_layout_policy()) return OkStatus();
+  ASSIGN_OR_RETURN(const v1::InodeRecord parent, LoadDirectory(view, InodeId(live.parent())));
+  if (!HasOwnLayout(live, parent)) *live.mutable_layout_policy() = restored.layout_policy();
   return OkStatus();
 }
 

@@ -1,5 +1,5 @@
 // What is bound to the inode of a directory, and so has to survive a restore: quotas, schedules,
-// snapshots, queues, exports, mounts and registrations. Pure.
+// snapshots, queues, exports, mounts, freezes and registrations. Pure.
 #pragma once
 
 #include <map>
@@ -20,6 +20,16 @@ void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTrans
 // Does the same for a directory that was created again, and receives the source's entries. Its own
 // settings win, and it becomes a queue only if it is empty.
 Status MergeSettings(SourceEntry source, InodeId id, MetadataTransaction& txn);
+
+// Gives the copy of a subdirectory the layout and the trash time of the one that it replaces in
+// `live_parent`, so that it makes no difference whether that one keeps its inode.
+void KeepPolicies(const ReadView& view, InodeId live_parent, const SourceEntry& source,
+                  v1::InodeRecord& copy);
+
+// Gives a directory that keeps its inode what the copy in its place has: the history, and the
+// layout and the trash time unless it has its own.
+Status SucceedRestored(const ReadView& view, const v1::InodeRecord& restored,
+                       v1::InodeRecord& live);
 
 // Fails if a directory below `top` was renamed since the order's snapshot, and has settings that
 // cannot be copied. They would stay with an empty directory.

@@ -1,10 +1,13 @@
 #include "metaserver/jobs/entry_exchange.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "common/database_files.h"
 #include "metaserver/jobs/directory_settings.h"
 #include "metaserver/jobs/entry_moves.h"
 #include "metaserver/jobs/hidden_tree.h"
@@ -59,21 +62,23 @@ Status TakeOverSettings(const v1::InodeRecord& hidden, InodeId live, MetadataTra
   return MergeSettings(std::move(source), live, txn);
 }
 
-// A directory that was created again gets the trash time and the layout of the removed one, unless
-// it has its own.
-Status TakeOverPolicies(const v1::InodeRecord& restored, v1::InodeRecord& live,
-                        const ReadView& view) {
-  const auto& former = restored.former_inodes();
-  if (former.empty() || former[0] == live.attributes().inode()) return OkStatus();
-  if (restored.has_trash_seconds() && !live.has_trash_seconds()) {
-    live.set_trash_seconds(restored.trash_seconds());
+// Adds the other files of each database, so that one command moves them all.
+void AddDatabaseFiles(const ReadView& view, InodeId directory,
+                      std::vector<v1::DentryRecord>& entries) {
+  std::set<std::string> seen;
+  for (const v1::DentryRecord& entry : entries) seen.insert(entry.name());
+  const auto add = [&](const std::string& name) {
+    if (name.empty() || !seen.insert(name).second) return;
+    const Result<v1::DentryRecord> entry = LoadEntry(view, directory, name);
+    if (entry && S_ISREG(entry->mode())) entries.push_back(*entry);
+  };
+  // NOLINTNEXTLINE(modernize-loop-convert): the loop appends to the vector.
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (!S_ISREG(entries[i].mode())) continue;
+    const std::string name = entries[i].name();
+    add(std::string(DatabaseOfJournal(name)));
+    for (const std::string_view suffix : kJournalSuffixes) add(name + std::string(suffix));
   }
-  if (!restored.has_layout_policy()) return OkStatus();
-  ASSIGN_OR_RETURN(const v1::InodeRecord parent, LoadDirectory(view, InodeId(live.parent())));
-  if (live.layout_policy().SerializeAsString() == parent.layout_policy().SerializeAsString()) {
-    *live.mutable_layout_policy() = restored.layout_policy();
-  }
-  return OkStatus();
 }
 
 // It lives for one command.
@@ -82,6 +87,7 @@ class EntryExchange {
   EntryExchange(const v1::Command& command, v1::TreeJobRecord& job, MetadataTransaction& txn)
       : command_(command), job_(job), progress_(*job.mutable_replacement()), txn_(txn) {
     for (const Pair& each : progress_.directories()) paired_.insert({each.live(), each.restored()});
+    paired_.insert(progress_.frozen_trees().begin(), progress_.frozen_trees().end());
   }
 
   Status Run() {
@@ -100,6 +106,7 @@ class EntryExchange {
       progress_.set_phase(moves_out ? v1::Replacement::MOVING_IN : v1::Replacement::DISCARDING);
     }
     progress_.clear_directories();
+    progress_.clear_frozen_trees();
     return OkStatus();
   }
 
@@ -128,6 +135,7 @@ class EntryExchange {
     };
     RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(txn_, prefix, from, add));
     left_ -= entries.size();
+    if (!progress_.next_key().empty()) AddDatabaseFiles(txn_, InodeId(directory), entries);
     std::erase_if(entries, [this](const v1::DentryRecord& entry) { return Stays(entry); });
     return entries;
   }
@@ -148,6 +156,7 @@ class EntryExchange {
     ASSIGN_OR_RETURN(v1::InodeRecord hidden, LoadDirectory(txn_, InodeId(pair().restored())));
     if (progress_.next_key().empty()) RETURN_IF_ERROR(TakeOverSettings(hidden, live, txn_));
     ASSIGN_OR_RETURN(const auto entries, TakeEntries(pair().restored()));
+    if (is_resumed_) RETURN_IF_ERROR(SetJournalsAside(entries));
     for (const v1::DentryRecord& entry : entries) {
       ASSIGN_OR_RETURN(const auto taken, FindEntry(txn_, live, entry.name()));
       if (taken) RETURN_IF_ERROR(SetAside(*taken));
@@ -155,6 +164,19 @@ class EntryExchange {
     }
     txn_.StoreInode(hidden);
     EndHiddenChange(now(), txn_);
+    return OkStatus();
+  }
+
+  // They belong to a database that a program has created since an earlier command.
+  Status SetJournalsAside(const std::vector<v1::DentryRecord>& restored) {
+    for (const v1::DentryRecord& entry : restored) {
+      if (!S_ISREG(entry.mode())) continue;
+      for (const std::string_view suffix : kJournalSuffixes) {
+        const auto journal =
+            LoadEntry(txn_, InodeId(pair().live()), entry.name() + std::string(suffix));
+        if (journal && S_ISREG(journal->mode())) RETURN_IF_ERROR(SetAside(*journal));
+      }
+    }
     return OkStatus();
   }
 
@@ -195,7 +217,7 @@ class EntryExchange {
       const v1::Caller& caller = job_.order().caller();
       if (IsOwner(live.attributes(), caller) && IsOwner(restored.attributes(), caller)) {
         RETURN_IF_ERROR(RestoreAttributes(restored.attributes(), *live.mutable_attributes(), txn_));
-        RETURN_IF_ERROR(TakeOverPolicies(restored, live, txn_));
+        RETURN_IF_ERROR(SucceedRestored(txn_, restored, live));
         txn_.NoteEvent(v1::CHANGE_CHANGED, live);
       }
     }
@@ -209,8 +231,9 @@ class EntryExchange {
   v1::TreeJobRecord& job_;
   v1::Replacement& progress_;
   MetadataTransaction& txn_;
-  std::set<uint64_t> paired_;
-  size_t left_ = 0;  // Entries that this command may still move in the current phase.
+  const bool is_resumed_ = !progress_.next_key().empty();
+  std::set<uint64_t> paired_;  // These entries are not moved.
+  size_t left_ = 0;            // Entries that this command may still move in the current phase.
 };
 
 }  // namespace

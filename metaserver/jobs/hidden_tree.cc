@@ -10,6 +10,7 @@
 #include "common/printable.h"
 #include "metaserver/jobs/directory_settings.h"
 #include "metaserver/jobs/hot_journals.h"
+#include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/lost_data_check.h"
 #include "metaserver/jobs/restore_usage.h"
 #include "metaserver/jobs/step_recall.h"
@@ -68,6 +69,9 @@ class TreeGrowth {
       job_.set_has_live_links(true);
       return OkStatus();
     }
+    if (job_.order().is_in_place()) {
+      ASSIGN_OR_RETURN(replaced_, FindLiveCounterpart(txn_, job_, directory));
+    }
     uint32_t subdirectories = 0;
     for (const SourceEntry& entry : page.entries) {
       if (const Status added = Add(directory, entry); !added.ok()) {
@@ -101,7 +105,7 @@ class TreeGrowth {
   }
 
   Status Add(InodeId directory, const SourceEntry& entry) {
-    RETURN_IF_ERROR(NoteHotJournal(entry, directory, job_, txn_));
+    if (replaced_ != InodeId()) NoteEndangeredDatabase(entry, replaced_, job_, txn_);
     std::string link_key;
     if (!IsDirectory(entry.inode) && entry.inode.attributes().links() > 1) {
       link_key = LinkedCopyKey(job_.id(), InodeId(entry.inode.attributes().inode()));
@@ -122,6 +126,7 @@ class TreeGrowth {
     RETURN_IF_ERROR(copier_.CheckRights(entry.inode));
     ASSIGN_OR_RETURN(v1::InodeRecord copy, copier_.Copy(entry, txn_));
     const InodeId id(copy.attributes().inode());
+    if (replaced_ != InodeId() && IsDirectory(copy)) KeepPolicies(txn_, replaced_, entry, copy);
     HoldOnlyName(txn_.state(), directory, entry.name, copy);
     txn_.AddInode(copy);
     txn_.AddEntry(directory, entry.name, id, copy.attributes().mode());
@@ -163,6 +168,7 @@ class TreeGrowth {
   v1::TreeJobRecord& job_;
   MetadataTransaction& txn_;
   LostDataCheck lost_data_{txn_};
+  InodeId replaced_;  // The live directory whose place the one being filled will take, or 0.
   size_t work_ = 0;
   bool needs_recall_ = false;
 };
@@ -274,7 +280,7 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
   }
   if (job.order().is_in_place()) CountAdded(copy, txn, job);
   job.set_done_inodes(1);
-  NoteUnfilled(copy, top, job, txn);
+  if (!job.order().without_entries()) NoteUnfilled(copy, top, job, txn);
   return OkStatus();
 }
 

@@ -31,22 +31,31 @@ bool HasJournalInSnapshot(const ReadView& view, InodeId source) {
   });
 }
 
+// The name covers a copy that its connection has not locked yet.
+bool IsSqliteDatabase(const ReadView& view, InodeId id) {
+  const auto file = LoadRegularFile(view, id);
+  return file && (file->is_database() ||
+                  (IsNamedLikeSqlite(file->name()) && HasWholePages(file->attributes().size())));
+}
+
 // Such databases create their logs by path at any time, so those would appear among restored files.
 Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId target) {
-  const auto is_whole = [](const v1::LockEntry& lock) {
-    return !lock.flock() && lock.exclusive() && lock.first() == 0 && lock.last() >= INT64_MAX;
+  const auto is_of_database = [](const v1::LockEntry& lock) {
+    const bool is_whole = lock.exclusive() && lock.first() == 0 && lock.last() >= INT64_MAX;
+    return !lock.flock() && (is_whole || IsSqliteLock(lock.first(), lock.last()));
   };
   std::vector<InodeId> locked;
   const auto add = [&](std::string_view key, const v1::LockRecord& locks) {
-    if (std::ranges::any_of(locks.held(), is_whole))
+    if (std::ranges::any_of(locks.held(), is_of_database))
       locked.emplace_back(schema::KeyNumber(key.substr(1)));
     return true;
   };
   RETURN_IF_ERROR(ScanRows<v1::LockRecord>(view, schema::kLockPrefix, schema::kLockPrefix, add));
   std::erase_if(locked, [&](InodeId id) {
     const auto file = LoadRegularFile(view, id);
-    const bool is_database = file && file->attributes().links() > 0 &&
-                             IsLockedByRunningDatabase(file->name(), file->attributes().size());
+    const bool is_database =
+        file && file->attributes().links() > 0 &&
+        (file->is_database() || IsLockedByRunningDatabase(file->name(), file->attributes().size()));
     return !is_database || (id != target && !LiesInTree(view, id, target).value_or(false));
   });
   return locked;
@@ -54,23 +63,20 @@ Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId t
 
 }  // namespace
 
-Status NoteHotJournal(const SourceEntry& entry, InodeId directory, const v1::TreeJobRecord& job,
-                      MetadataTransaction& txn) {
-  const auto* suffix = std::ranges::find_if(
-      kHotJournalSuffixes, [&](std::string_view each) { return entry.name.ends_with(each); });
-  if (!job.order().is_in_place() || suffix == std::end(kHotJournalSuffixes) ||
-      !IsRegularFile(entry.inode) || entry.inode.attributes().size() == 0)
-    return OkStatus();
-  std::vector<std::string> path{entry.name.substr(0, entry.name.size() - suffix->size())};
-  while (directory.value != job.top()) {
-    ASSIGN_OR_RETURN(const v1::InodeRecord hidden, LoadDirectory(txn, directory));
-    path.push_back(hidden.name());
-    directory = InodeId(hidden.parent());
+void NoteEndangeredDatabase(const SourceEntry& entry, InodeId live_directory,
+                            const v1::TreeJobRecord& job, MetadataTransaction& txn) {
+  if (!IsRegularFile(entry.inode)) return;
+  const auto note = [&](InodeId live) { txn.PutNumber(LinkedCopyKey(job.id(), live), live.value); };
+  const uint64_t size_bytes = entry.inode.attributes().size();
+  if (HasWholePages(size_bytes)) {
+    const InodeId live = ChildOrNone(txn, live_directory, entry.name);
+    if (IsSqliteDatabase(txn, live)) note(live);
   }
-  InodeId live = LiveTargetOf(txn, job.order());
-  for (; !path.empty(); path.pop_back()) live = ChildOrNone(txn, live, path.back());
-  if (LoadRegularFile(txn, live)) txn.PutNumber(LinkedCopyKey(job.id(), live), live.value);
-  return OkStatus();
+  for (const std::string_view suffix : kHotJournalSuffixes) {
+    if (size_bytes == 0 || !entry.name.ends_with(suffix)) continue;
+    const InodeId live = ChildOrNone(txn, live_directory, DatabaseOfJournal(entry.name));
+    if (LoadRegularFile(txn, live)) note(live);
+  }
 }
 
 Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
@@ -79,7 +85,8 @@ Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
   if (!step.is_in_place()) return databases;
   if (step.kind() == v1::TreeJobCommand::START) {
     const InodeId target = LiveTargetOf(view, step.order());
-    if (HasJournalInSnapshot(view, InodeId(step.order().inode()))) return std::vector{target};
+    if (IsSqliteDatabase(view, target) || HasJournalInSnapshot(view, InodeId(step.order().inode())))
+      return std::vector{target};
     return FindLockedDatabases(view, target);
   }
   if (step.kind() != v1::TreeJobCommand::PUBLISH) return databases;

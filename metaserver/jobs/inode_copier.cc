@@ -2,6 +2,8 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
+
 #include "common/hash.h"
 #include "metaserver/layers/file_layers.h"
 #include "namespace/snapshot_ids.h"
@@ -15,13 +17,18 @@ constexpr int kMaxFormerInodes = 8;
 
 // Lets the directory's `.snapshots` show the snapshots from before the restore.
 void RecordFormerInodes(const v1::InodeRecord& source, v1::InodeRecord& directory) {
-  directory.add_former_inodes(LiveInodeOf(InodeId(source.attributes().inode())).value);
-  for (const uint64_t former : source.former_inodes()) {
-    if (directory.former_inodes_size() < kMaxFormerInodes) directory.add_former_inodes(former);
-  }
+  AddFormerInode(LiveInodeOf(InodeId(source.attributes().inode())).value, directory);
+  for (const uint64_t former : source.former_inodes()) AddFormerInode(former, directory);
 }
 
 }  // namespace
+
+void AddFormerInode(uint64_t former, v1::InodeRecord& directory) {
+  if (directory.former_inodes_size() < kMaxFormerInodes &&
+      std::ranges::count(directory.former_inodes(), former) == 0) {
+    directory.add_former_inodes(former);
+  }
+}
 
 InodeId TakeInodeNumber(MetadataTransaction& txn) {
   const InodeId inode(txn.state().next_inode());
@@ -96,6 +103,7 @@ Result<v1::InodeRecord> InodeCopier::Copy(const SourceEntry& source,
     to.set_xattrs(to.xattrs() + 1);
   }
   if (IsRegularFile(source.inode)) {
+    copy.set_is_database(source.inode.is_database());
     *copy.mutable_file()->mutable_layout() = source.inode.file().layout();
     // Without chunks to share, copies need not lie where their source does.
     copy.mutable_file()->mutable_layout()->set_seed(MixBits(id.value));

@@ -10,6 +10,9 @@ namespace cairn {
 // Takes a number that no other inode has had (rule M1).
 InodeId TakeInodeNumber(MetadataTransaction& txn);
 
+// Records that the directory succeeds another one, unless it has too many predecessors.
+void AddFormerInode(uint64_t former, v1::InodeRecord& directory);
+
 // Thread-compatible. Its arguments must outlive it.
 class InodeCopier {
  public:

@@ -19,6 +19,12 @@ constexpr Duration kClosePoll = std::chrono::milliseconds(100);
 constexpr int kMaxClosePolls = 20;
 // A mount that does not answer at all has lost its leases by then.
 constexpr Duration kLongestRecallOfStep = std::chrono::seconds(45);
+// The change that a later step waits for may itself wait for what the earlier steps hold.
+constexpr Duration kLongestRecallUnderHold = std::chrono::seconds(5);
+// Changes wait for an exchange in several steps at most so long, well below a mount's timeout.
+constexpr Duration kLongestExchange = std::chrono::seconds(30);
+// An open whose path was resolved before the exchange has arrived by then.
+constexpr Duration kLateOpensArriveWithin = std::chrono::milliseconds(250);
 
 // The limit for disks is one percent below the one at which the trash would purge these files.
 Status CheckTrashCanKeep(const ClusterSpace& cluster, ReplicatedState& state) {
@@ -46,16 +52,31 @@ Result<TriedStep> TryTreeJobStep(v1::Command command, ReplicatedState& state) {
     return job && job->replacement().must_discard();
   };
   const bool begins_discard = command.tree_job().is_in_place() && discards(txn) && !discards(*view);
-  return TriedStep{txn.TakeChangeSets(), begins_discard};
+  const auto job = LoadTreeJob(txn, outcome.tree_job()).value_or(v1::TreeJobRecord());
+  return TriedStep{.changes = txn.TakeChangeSets(),
+                   .begins_discard = begins_discard,
+                   .replaces = job.has_replacement(),
+                   .is_partial = !job.replacement().directories().empty()};
 }
 
 struct JobProposer::Attempt {
   v1::Command command;
   Proposer::Done done;
+  uint64_t job = 0;
+  InodeId directory;
   std::set<InodeId> recalled;
-  std::vector<LeaseTable::Change> changes;
+  std::shared_ptr<StepHold> hold;
+  bool continues_hold = false;
   std::vector<InodeId> databases;  // As in hot_journals.h.
+  size_t recalls = 0;
   int close_polls = 0;
+  bool replaces = false;  // These two are as in TriedStep.
+  bool is_partial = false;
+
+  void Abort(Status status) {
+    hold.reset();
+    done(Fail(std::move(status)));
+  }
 };
 
 void JobProposer::Propose(v1::Command command, const v1::TreeJobOrder& order, Proposer::Done done) {
@@ -64,36 +85,57 @@ void JobProposer::Propose(v1::Command command, const v1::TreeJobOrder& order, Pr
   auto inodes = FindEndangeredDatabases(*parts_.state.View(), command.tree_job());
   if (!inodes) return done(Fail(inodes.error()));
   const auto attempt = std::make_shared<Attempt>();
-  attempt->databases = *inodes;
+  attempt->databases = *std::move(inodes);
   attempt->command = std::move(command);
   attempt->command.set_only_in_term(term.value);
   attempt->done = std::move(done);
-  // Until then, queued changes of the directory could make the trial run fail.
-  inodes->emplace_back(order.directory());
-  Recall(attempt, *std::move(inodes));
+  attempt->job = attempt->command.tree_job().id();
+  attempt->directory = InodeId(order.directory());
+  BeginRecalls(attempt);
+}
+
+void JobProposer::BeginRecalls(const AttemptPtr& attempt) {
+  const Term term(attempt->command.only_in_term());
+  attempt->hold = TakeHold(attempt->job);
+  attempt->continues_hold = attempt->hold != nullptr && attempt->hold->term() == term;
+  if (!attempt->continues_hold) {
+    attempt->hold = std::make_shared<StepHold>(parts_.sessions, term, parts_.clock.Now());
+  }
+  for (const InodeId file : attempt->databases) attempt->hold->DeferOpens(file);
+  attempt->recalled.clear();
+  attempt->recalls = 0;
+  std::vector<InodeId> inodes = attempt->databases;
+  // Until it is recalled, queued changes of the directory could make the trial run fail.
+  inodes.push_back(attempt->directory);
+  Recall(attempt, std::move(inodes));
 }
 
 void JobProposer::Recall(const AttemptPtr& attempt, std::vector<InodeId> inodes) {
   attempt->recalled.insert(inodes.begin(), inodes.end());
+  attempt->hold->ClaimNew(inodes);
+  ++attempt->recalls;
+  const Duration limit = attempt->continues_hold ? kLongestRecallUnderHold : kLongestRecallOfStep;
   const auto go = [this, attempt](LeaseTable::Change change) {
-    attempt->changes.push_back(std::move(change));
+    attempt->hold->Add(std::move(change));
     TryAgain(attempt);
   };
-  LimitRecall(attempt, parts_.leases.BeginCancellableRemoval(std::move(inodes), go));
+  LimitRecall(attempt, limit, parts_.leases.BeginCancellableRemoval(std::move(inodes), go));
 }
 
 // A mount keeps its lease while it cannot store its writes, and the wait blocks the directory.
-void JobProposer::LimitRecall(const std::weak_ptr<Attempt>& waiting,
+void JobProposer::LimitRecall(const std::weak_ptr<Attempt>& waiting, Duration limit,
                               const std::function<bool()>& cancel) {
-  parts_.loop.RunAfter(kLongestRecallOfStep, [this, waiting, cancel] {
+  parts_.loop.RunAfter(limit, [this, waiting, limit, cancel] {
     const AttemptPtr attempt = waiting.lock();
     if (attempt == nullptr || parts_.loop.IsStopped()) return;
-    if (parts_.leases.AwaitsBacklog()) return LimitRecall(waiting, cancel);
+    if (!attempt->continues_hold && parts_.leases.AwaitsBacklog()) {
+      return LimitRecall(waiting, limit, cancel);
+    }
     if (!cancel()) return;
-    attempt->changes.clear();
-    attempt->done(Fail(ErrorCode::kTextBusy,
-                       "a mount cannot store its writes to the target, because disks are full or "
-                       "servers are down: see 'cairn health', or use --to PATH"));
+    if (attempt->continues_hold) return attempt->Abort({ErrorCode::kBusy, "the target is in use"});
+    attempt->Abort({ErrorCode::kTextBusy,
+                    "a mount cannot store its writes to the target, because disks are full or "
+                    "servers are down: see 'cairn health', or use --to PATH"});
   });
 }
 
@@ -114,15 +156,16 @@ Status JobProposer::CheckAreClosed(const std::vector<InodeId>& databases) const 
 void JobProposer::TryAgain(const AttemptPtr& attempt) {
   Status status = CheckAreClosed(attempt->databases);
   if (!status.ok() && ++attempt->close_polls < kMaxClosePolls) {
-    return parts_.loop.RunAfter(kClosePoll, [this, attempt] { TryAgain(attempt); });
+    // A connection changes files before it closes, and a mount reports no close while it opens.
+    attempt->hold.reset();
+    return parts_.loop.RunAfter(kClosePoll, [this, attempt] { BeginRecalls(attempt); });
   }
   const Result<TriedStep> tried = TryTreeJobStep(attempt->command, parts_.state);
   if (!tried) status = tried.error();
   if (status.ok() && tried->begins_discard) status = CheckTrashCanKeep(parts_.space, parts_.state);
-  if (!status.ok()) {
-    attempt->changes.clear();
-    return attempt->done(Fail(std::move(status)));
-  }
+  if (!status.ok()) return attempt->Abort(std::move(status));
+  attempt->replaces = tried->replaces;
+  attempt->is_partial = tried->is_partial;
   std::set<InodeId> known = attempt->recalled;
   std::vector<InodeId> missing;
   std::set<InodeId> unlinked;
@@ -132,7 +175,7 @@ void JobProposer::TryAgain(const AttemptPtr& attempt) {
       if (before && S_ISREG(before->mode) && (!after || after->links == 0)) unlinked.insert(inode);
     }
   }
-  if (!missing.empty() && attempt->changes.size() < kMaxRecallsOfStep) {
+  if (!missing.empty() && attempt->recalls < kMaxRecallsOfStep) {
     return Recall(attempt, std::move(missing));
   }
   Commit(attempt, {unlinked.begin(), unlinked.end()});
@@ -151,15 +194,35 @@ void JobProposer::Commit(const AttemptPtr& attempt, const std::vector<InodeId>& 
       open.push_back(file);
     }
   }
-  auto finish = [this, unlinked, open,
-                 done = std::move(attempt->done)](const Result<v1::Outcome>& outcome) {
+  auto finish = [this, unlinked, open, attempt](const Result<v1::Outcome>& outcome) {
     for (const InodeId file : open) parts_.orphans.ReleaseStrangers(file);
     for (const InodeId file : unlinked) parts_.sessions.EndRemoval(file);
-    done(outcome);
+    if (outcome && attempt->replaces) PassOnHold(*attempt);
+    attempt->hold.reset();
+    attempt->done(outcome);
   };
-  parts_.proposer.Propose(
-      std::move(command), std::move(finish),
-      std::make_shared<std::vector<LeaseTable::Change>>(std::move(attempt->changes)));
+  parts_.proposer.Propose(std::move(command), std::move(finish), attempt->hold);
+}
+
+std::shared_ptr<StepHold> JobProposer::TakeHold(uint64_t job) {
+  absl::MutexLock lock(&mu_);
+  auto entry = holds_.extract(job);
+  return entry.empty() ? nullptr : std::move(entry.mapped());
+}
+
+void JobProposer::PassOnHold(Attempt& attempt) {
+  const std::shared_ptr<StepHold> hold = attempt.hold;
+  hold->NoteReplaced();
+  const Duration left = hold->began() + kLongestExchange - parts_.clock.Now();
+  if (!attempt.is_partial || left <= Duration::zero()) {
+    if (hold->has_replaced_databases()) parts_.loop.RunAfter(kLateOpensArriveWithin, [hold] {});
+    return;
+  }
+  {
+    absl::MutexLock lock(&mu_);
+    holds_[attempt.job] = hold;
+  }
+  parts_.loop.RunAfter(left, [this, job = attempt.job] { TakeHold(job); });
 }
 
 }  // namespace cairn

@@ -3,9 +3,12 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
+#include "metaserver/jobs/step_hold.h"
 #include "metaserver/requests/cluster_view.h"
 #include "metaserver/requests/orphan_release.h"
 #include "metaserver/requests/proposer.h"
@@ -18,6 +21,8 @@ namespace cairn {
 struct TriedStep {
   std::vector<ChangeSet> changes;
   bool begins_discard = false;  // It decides that replaced data goes to the trash.
+  bool replaces = false;        // It moves entries of the target aside, or an earlier step has.
+  bool is_partial = false;      // Further steps will exchange more entries.
 };
 
 // Runs a step on the leader's rows, and stores nothing.
@@ -34,6 +39,7 @@ class JobProposer {
     OrphanRelease& orphans;
     const ClusterSpace& space;
     TaskLoop& loop;
+    const Clock& clock;
   };
 
   explicit JobProposer(const Parts& parts) : parts_(parts) {}
@@ -45,13 +51,20 @@ class JobProposer {
   struct Attempt;
   using AttemptPtr = std::shared_ptr<Attempt>;
 
+  void BeginRecalls(const AttemptPtr& attempt);
   void Recall(const AttemptPtr& attempt, std::vector<InodeId> inodes);
-  void LimitRecall(const std::weak_ptr<Attempt>& waiting, const std::function<bool()>& cancel);
+  void LimitRecall(const std::weak_ptr<Attempt>& waiting, Duration limit,
+                   const std::function<bool()>& cancel);
   void TryAgain(const AttemptPtr& attempt);
   Status CheckAreClosed(const std::vector<InodeId>& databases) const;
   void Commit(const AttemptPtr& attempt, const std::vector<InodeId>& unlinked);
+  // Returns what the job's previous step has left for this one, or null.
+  std::shared_ptr<StepHold> TakeHold(uint64_t job);
+  void PassOnHold(Attempt& attempt);
 
   const Parts parts_;
+  absl::Mutex mu_;
+  std::map<uint64_t, std::shared_ptr<StepHold>> holds_ ABSL_GUARDED_BY(mu_);  // By job.
 };
 
 }  // namespace cairn

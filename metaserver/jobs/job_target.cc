@@ -169,6 +169,21 @@ InodeId LiveTargetOf(const ReadView& view, const v1::TreeJobOrder& order) {
   return InodeId(LoadEntry(view, directory, order.name()).value_or(v1::DentryRecord()).inode());
 }
 
+Result<InodeId> FindLiveCounterpart(const ReadView& view, const v1::TreeJobRecord& job,
+                                    InodeId hidden) {
+  std::vector<std::string> path;
+  while (hidden.value != job.top()) {
+    ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(view, hidden));
+    path.push_back(directory.name());
+    hidden = InodeId(directory.parent());
+  }
+  InodeId live = LiveTargetOf(view, job.order());
+  for (; !path.empty(); path.pop_back()) {
+    live = InodeId(LoadEntry(view, live, path.back()).value_or(v1::DentryRecord()).inode());
+  }
+  return live;
+}
+
 Status CheckNoOverlap(const ReadView& view, const v1::TreeJobOrder& order,
                       const std::vector<v1::TreeJobRecord>& jobs) {
   const auto replaces = [&](const v1::TreeJobOrder& outer, const v1::TreeJobOrder& inner) {

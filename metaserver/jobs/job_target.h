@@ -24,6 +24,9 @@ Status PlaceResult(v1::InodeRecord& result, const v1::Time& now, v1::TreeJobReco
 
 // Returns what the order would replace, or 0.
 InodeId LiveTargetOf(const ReadView& view, const v1::TreeJobOrder& order);
+// Returns what now has the path that a directory of the job's hidden tree will get, or 0.
+Result<InodeId> FindLiveCounterpart(const ReadView& view, const v1::TreeJobRecord& job,
+                                    InodeId hidden);
 
 // Two restores in place would mix their entries, or the earlier one would undo the later one.
 Status CheckNoOverlap(const ReadView& view, const v1::TreeJobOrder& order,

@@ -13,9 +13,11 @@
 #include "metaserver/jobs/replaced_tree.h"
 #include "metaserver/jobs/restore_usage.h"
 #include "metaserver/queues/jobs.h"
+#include "metaserver/snapshots/past_view.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
+#include "namespace/snapshot_ids.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -50,6 +52,31 @@ Status CheckMayStay(const v1::Replacement::Directory& pair, const v1::TreeJobOrd
   }
   const UsageSwap swap{UsageOf(txn, restored), UsageOf(txn, live)};
   return internal::StatusOf(CheckSwap(txn, QuotaId::OfDirectory(InodeId(pair.live())), swap, now));
+}
+
+// Freezing and thawing change the top's version, so an equal one proves that nothing below differs.
+Status CheckFrozenSinceSnapshot(const v1::InodeRecord& top, const v1::InodeRecord& restored,
+                                const v1::TreeJobOrder& order, const ReadView& view) {
+  const InodeId id(top.attributes().inode());
+  const auto past = LoadDirectory(PastView(view), InodeInSlot(SlotOf(InodeId(order.inode())), id));
+  if (past && past->attributes().version() == top.attributes().version() &&
+      std::ranges::count(restored.former_inodes(), id.value) > 0) {
+    return OkStatus();
+  }
+  return Status::Error(ErrorCode::kPermission,
+                       "{} was frozen after the snapshot, so it cannot be rolled back: run 'cairn "
+                       "thaw' on it, move it away, or use --to PATH",
+                       Printable(top.name()));
+}
+
+// It stays as it is, also if the snapshot lacks it.
+Status KeepFrozenTree(const v1::InodeRecord& top, const std::optional<v1::DentryRecord>& restored,
+                      v1::TreeJobRecord& job, const ReadView& view) {
+  job.mutable_replacement()->add_frozen_trees(top.attributes().inode());
+  if (!restored) return OkStatus();
+  job.mutable_replacement()->add_frozen_trees(restored->inode());
+  ASSIGN_OR_RETURN(const v1::InodeRecord copy, LoadInode(view, InodeId(restored->inode())));
+  return CheckFrozenSinceSnapshot(top, copy, job.order(), view);
 }
 
 // A snapshot is guarded by the present permissions of the directories above its own. Only a
@@ -175,6 +202,10 @@ Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::Tree
       ASSIGN_OR_RETURN(const v1::InodeRecord live, LoadDirectory(txn, child));
       ASSIGN_OR_RETURN(const auto restored,
                        FindEntry(txn, InodeId(pairs[i].restored()), live.name()));
+      if (live.attributes().frozen_top() != 0) {
+        RETURN_IF_ERROR(KeepFrozenTree(live, restored, job, txn));
+        continue;
+      }
       if (restored && !S_ISDIR(restored->mode())) continue;
       v1::Replacement::Directory& pair = *pairs.Add();
       pair.set_live(child.value);

@@ -79,7 +79,7 @@ class TreeJobRunner {
 
   const Parts parts_;
   JobProposer recalling_proposer_{{parts_.state, parts_.sessions, parts_.leases, parts_.proposer,
-                                   parts_.orphans, parts_.space, parts_.loop}};
+                                   parts_.orphans, parts_.space, parts_.loop, parts_.clock}};
   std::atomic<bool> is_leader_{false};
   absl::Mutex mu_;
   std::map<uint64_t, Drive> drives_ ABSL_GUARDED_BY(mu_);

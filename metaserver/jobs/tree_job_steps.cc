@@ -72,7 +72,7 @@ uint64_t TakeTreeJobId(const std::vector<TreeJob>& jobs, MetadataTransaction& tx
 Status MeasureJobSource(const ReadView& view, TreeJob& job) {
   v1::TreeJobOrder& order = *job.mutable_order();
   job.set_total_inodes(order.has_expected() ? InodesIn(order.expected()) : order.guessed_inodes());
-  if (!order.has_inode()) return OkStatus();
+  if (!order.has_inode() || order.without_entries()) return OkStatus();
   const InodeId source(order.inode());
   const InodeId live = LiveInodeOf(source);
   if (IsInSnapshot(source)) {

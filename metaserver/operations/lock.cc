@@ -2,6 +2,8 @@
 #include <optional>
 #include <utility>
 
+#include "common/cluster_version.h"
+#include "common/database_files.h"
 #include "metaserver/operations/lock_cycle.h"
 #include "metaserver/operations/locked_file.h"
 #include "metaserver/operations/operations.h"
@@ -78,6 +80,16 @@ Result<v1::Outcome> Ask(const v1::LockRequest& request, v1::LockEntry wanted, co
   return request.wait() ? StandInLine(std::move(wanted), locks, txn) : Refused();
 }
 
+// An idle connection holds no lock, so restores need this mark to recognize its file.
+void MarkIfDatabase(const v1::LockEntry& lock, v1::InodeRecord& file, MetadataTransaction& txn) {
+  if (file.is_database() || lock.flock() || !IsSqliteLock(lock.first(), lock.last()) ||
+      txn.state().cluster_version() < kInPlaceRestoreClusterVersion) {
+    return;
+  }
+  file.set_is_database(true);
+  txn.StoreDatabaseMark(file);
+}
+
 }  // namespace
 
 Result<v1::Outcome> Lock(const v1::Command& command, MetadataTransaction& txn) {
@@ -95,7 +107,8 @@ Result<v1::Outcome> Lock(const v1::Command& command, MetadataTransaction& txn) {
       return Fail(ErrorCode::kNoLocks, "inode {} has {} locks already", inode, kMostLocks);
     }
   } else {
-    RETURN_IF_ERROR(LoadInode(txn, inode));
+    ASSIGN_OR_RETURN(v1::InodeRecord file, LoadInode(txn, inode));
+    MarkIfDatabase(entry, file, txn);
     ASSIGN_OR_RETURN(outcome, Ask(request, std::move(entry), MomentOf(command, txn), locks, txn));
     if (locks.record().held_size() + locks.record().waiting_size() > kMostLocks) {
       return Fail(ErrorCode::kNoLocks, "inode {} has {} locks already", inode, kMostLocks);

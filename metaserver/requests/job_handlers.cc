@@ -111,7 +111,13 @@ Result<v1::TreeJobOrder> OrderOfClone(const ReadView& view, const v1::CloneReque
                                       std::vector<InodeId>& passed) {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   RETURN_IF_ERROR(CheckHasSums(state));
-  ASSIGN_OR_RETURN(const auto source, FollowClonePath(view, request, request.source(), passed));
+  const bool without_entries = !request.directory_source().empty();
+  if (without_entries && (state.cluster_version() < kInPlaceRestoreClusterVersion ||
+                          !request.is_restore() || request.replaces())) {
+    return Fail(ErrorCode::kInvalidArgument, "cannot restore a directory without its entries");
+  }
+  const std::string& source_path = without_entries ? request.directory_source() : request.source();
+  ASSIGN_OR_RETURN(const auto source, FollowClonePath(view, request, source_path, passed));
   ASSIGN_OR_RETURN(const auto target, FollowClonePath(view, request, request.target(), passed));
   if (!source.inode) return Fail(ErrorCode::kNotFound, "there is no {}", Printable(source.name));
   const v1::Attributes& attributes = source.inode->attributes();
@@ -131,10 +137,11 @@ Result<v1::TreeJobOrder> OrderOfClone(const ReadView& view, const v1::CloneReque
   order.set_nonce(request.nonce());
   order.set_inode(inode.value);
   order.set_replaces(request.replaces());
+  order.set_without_entries(without_entries);
   order.set_keeps_owners(request.is_restore() && IsOwner(attributes, request.caller()));
   order.set_shown_source(request.shown_source().substr(0, kMostClonePathBytes));
   order.set_shown_target(request.shown_target().substr(0, kMostClonePathBytes));
-  if (order.shown_source().empty()) order.set_shown_source(request.source());
+  if (order.shown_source().empty()) order.set_shown_source(source_path);
   if (order.shown_target().empty()) order.set_shown_target(request.target());
   if (request.is_restore() && state.cluster_version() >= kInPlaceRestoreClusterVersion) {
     order.set_is_in_place(request.replaces() && target.inode);

@@ -59,7 +59,8 @@ void OpenSettled(const HandlerParts& parts, const v1::OpenRequest& request,
   }
 
   const auto again = [&parts, request, done] { OpenInode(parts, request, done); };
-  switch (parts.sessions.RegisterOpen(session, id, again)) {
+  const auto stale = [done] { done(Fail(ErrorCode::kStaleHandle, "a restore has replaced it")); };
+  switch (parts.sessions.RegisterOpen(session, id, again, stale)) {
     case SessionTable::OpenResult::kRegistered:
       break;
     case SessionTable::OpenResult::kDeferred:

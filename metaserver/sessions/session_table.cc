@@ -122,13 +122,14 @@ uint32_t SessionTable::KnownRules(SessionId session) const {
 }
 
 SessionTable::OpenResult SessionTable::RegisterOpen(SessionId session, InodeId inode,
-                                                    std::function<void()> again) {
+                                                    std::function<void()> again,
+                                                    std::function<void()> stale) {
   if (session.value == 0) return OpenResult::kRegistered;
   absl::MutexLock lock(&mu_);
   auto entry = sessions_.find(session);
   if (entry == sessions_.end() || entry->second.ending) return OpenResult::kUnknownSession;
   if (auto removal = removals_.find(inode); removal != removals_.end()) {
-    removal->second.deferred.push_back(std::move(again));
+    removal->second.deferred.push_back({std::move(again), std::move(stale)});
     return OpenResult::kDeferred;
   }
   if (entry->second.open.size() >= kMaxOpenFiles) return OpenResult::kTooMany;
@@ -226,16 +227,18 @@ std::vector<SessionId> SessionTable::BeginRemoval(InodeId inode) {
   return holders;
 }
 
-void SessionTable::EndRemoval(InodeId inode) {
-  std::vector<std::function<void()>> deferred;
+void SessionTable::EndRemoval(InodeId inode, bool was_replaced) {
+  Removal ended;
   {
     absl::MutexLock lock(&mu_);
     auto removal = removals_.find(inode);
-    if (removal == removals_.end() || --removal->second.count > 0) return;
-    deferred = std::move(removal->second.deferred);
+    if (removal == removals_.end()) return;
+    removal->second.was_replaced |= was_replaced;
+    if (--removal->second.count > 0) return;
+    ended = std::move(removal->second);
     removals_.erase(removal);
   }
-  for (const auto& again : deferred) again();
+  for (const auto& [again, stale] : ended.deferred) ended.was_replaced && stale ? stale() : again();
 }
 
 std::vector<SessionId> SessionTable::TakeSilent(const std::set<SessionId>& blocks_others) {

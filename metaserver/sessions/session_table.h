@@ -64,9 +64,11 @@ class SessionTable {
   uint64_t AddUninvitedBytes(SessionId session, uint64_t bytes);
 
   // kRegistered: the session holds the inode from now on, and every later removal knows it.
-  // kDeferred: the inode is just losing a name; `again` runs when that is decided.
+  // kDeferred: the inode is just losing a name; `again` runs when that is decided. If another file
+  // has taken its path by then, `stale` runs instead, unless it is null.
   enum class OpenResult { kRegistered, kDeferred, kUnknownSession, kTooMany };
-  OpenResult RegisterOpen(SessionId session, InodeId inode, std::function<void()> again);
+  OpenResult RegisterOpen(SessionId session, InodeId inode, std::function<void()> again,
+                          std::function<void()> stale = nullptr);
   // For an inode nobody can know of yet.
   void RegisterNew(SessionId session, InodeId inode);
   // For a file that a confined session has opened under its delegation, and so without a token.
@@ -88,7 +90,7 @@ class SessionTable {
 
   // Who may hold the inode open. Until EndRemoval() nobody new can open it. Inode 0: nobody.
   std::vector<SessionId> BeginRemoval(InodeId inode);
-  void EndRemoval(InodeId inode);
+  void EndRemoval(InodeId inode, bool was_replaced = false);
 
   // Sessions not heard for a life, or that did not reclaim in one. Each is told once, and is deaf
   // from then on, until Remove() or KeepAfterAll(). To be asked every second: if this process did
@@ -148,9 +150,14 @@ class SessionTable {
     BootTime activity_heard;
     v1::CertificateExpiry certificate{};
   };
+  struct DeferredOpen {
+    std::function<void()> again;
+    std::function<void()> stale;
+  };
   struct Removal {
     int count = 0;  // of names being taken away
-    std::vector<std::function<void()>> deferred;
+    bool was_replaced = false;
+    std::vector<DeferredOpen> deferred;
   };
 
   void HoldLocked(SessionId session, Entry& entry, InodeId inode)

@@ -31,6 +31,19 @@ std::string InheritedEntry(InodeId directory, std::string_view name) {
   return entry.SerializeAsString();
 }
 
+// Returns whether the snapshot has `then` at the path that `now` has today.
+bool HadPresentPath(const ReadView& past, const v1::SnapshotRow& snapshot, InodeId then,
+                    InodeId now) {
+  while (then != RootOf(snapshot)) {
+    const auto old = LoadDirectory(past, then);
+    const auto live = LoadDirectory(past, now);
+    if (!old || !live || old->name() != live->name()) return false;
+    then = InodeId(old->parent());
+    now = InodeId(live->parent());
+  }
+  return now.value == snapshot.directory();
+}
+
 }  // namespace
 
 Result<bool> ExportPrecedesSnapshot(const ReadView& view, const v1::Export& rule, uint32_t slot) {
@@ -63,12 +76,19 @@ Result<bool> InheritedView::CouldReach(const v1::SnapshotRow& snapshot, InodeId 
 
 Result<InodeId> InheritedView::FindInSnapshot(const v1::SnapshotRow& snapshot,
                                               const v1::InodeRecord& directory) const {
+  const InodeId own(directory.attributes().inode());
+  InodeId first;
   for (int i = 0; i <= directory.former_inodes_size(); ++i) {
-    const InodeId id(i == 0 ? directory.attributes().inode() : directory.former_inodes(i - 1));
+    const InodeId id = i == 0 ? own : InodeId(directory.former_inodes(i - 1));
     ASSIGN_OR_RETURN(const bool could_reach, CouldReach(snapshot, id));
-    if (could_reach) return InodeInSlot(snapshot.slot(), id);
+    if (!could_reach) continue;
+    // A snapshot has both if the directory was renamed into the place of the one that it succeeds.
+    const InodeId past = InodeInSlot(snapshot.slot(), id);
+    if (directory.former_inodes().empty() || HadPresentPath(past_, snapshot, past, own))
+      return past;
+    if (first == InodeId()) first = past;
   }
-  return InodeId();
+  return first;
 }
 
 Result<std::vector<InheritedSnapshot>> InheritedView::FindInherited(InodeId directory, size_t most,

@@ -11,10 +11,16 @@
 namespace cairn {
 
 inline bool IsOpenDatabase(const ReadView& view, InodeId inode) {
+  const v1::InodeRecord record = LoadInode(view, inode).value_or(v1::InodeRecord());
+  const v1::Attributes& file = record.attributes();
+  if (file.links() > 0 || file.size() == 0 || !HasWholePages(file.size())) return false;
+  if (record.is_database()) {
+    const auto orphan =
+        LoadRow<v1::OrphanRecord>(view, schema::OrphanKey(inode)).value_or(std::nullopt);
+    if (orphan && !orphan->holders().empty()) return true;
+  }
   const auto locks = LoadRow<v1::LockRecord>(view, schema::LockKey(inode)).value_or(std::nullopt);
-  if (!locks || std::ranges::all_of(locks->held(), &v1::LockEntry::flock)) return false;
-  const v1::Attributes file = LoadInode(view, inode).value_or(v1::InodeRecord()).attributes();
-  return file.links() == 0 && file.size() > 0 && HasWholePages(file.size());
+  return locks && !std::ranges::all_of(locks->held(), &v1::LockEntry::flock);
 }
 
 }  // namespace cairn

@@ -121,6 +121,7 @@ std::string NumberValue(uint64_t value);
 
 inline constexpr std::string_view kInodePrefix = "i";
 inline constexpr std::string_view kDentryPrefix = "d";
+inline constexpr std::string_view kFreezePrefix = "Z";
 inline constexpr std::string_view kOrphanPrefix = "o";
 inline constexpr std::string_view kTrimPrefix = "t";
 inline constexpr std::string_view kExtendPrefix = "e";

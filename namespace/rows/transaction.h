@@ -71,6 +71,8 @@ class MetadataTransaction final : public ReadView {
   void StoreAccessTime(const v1::InodeRecord& inode);
   // Only the name or the parent that the row holds was filled in, so the version stays too.
   void StoreName(const v1::InodeRecord& inode) { StoreAccessTime(inode); }
+  // Only `is_database` was set, which no mount reads.
+  void StoreDatabaseMark(const v1::InodeRecord& inode) { StoreAccessTime(inode); }
   // Only where the bytes lie has changed, which no mount caches. The observer of rows hears of it.
   void StoreLayers(v1::InodeRecord& inode);
   // Sets the size of a regular file and keeps the sum of all sizes.

@@ -220,8 +220,12 @@ cairn_cluster_test(repeated_undo ci 2)
 cairn_cluster_test(restore_in_place_large full 2 SCRIPT restore_in_place CASES
   a_directory_of_many_entries_is_replaced_in_parts)
 cairn_cluster_test(restore_in_place ci 2)
+cairn_cluster_test(rollback_large full 2 SCRIPT rollback CASES
+  no_change_comes_between_the_steps_of_a_large_exchange)
+cairn_cluster_test(rollback ci 2)
 cairn_cluster_test(retained_space_quick ci 2 SCRIPT retained_space CASES
-  appended_chunks_are_not_copied_and_unseen_blocks_are_freed)
+  appended_chunks_are_not_copied_and_unseen_blocks_are_freed
+  holes_over_a_snapshot_take_no_space_after_a_repair)
 cairn_cluster_test(retained_space full 3)
 cairn_cluster_test(transient_shortage full 3)
 

@@ -282,7 +282,7 @@ def a_recreated_directory_gets_its_layout_and_trash_time_back():
         own = policies()
         snapshot("create", c.mount, "good")
         run("rm", "-r", top)
-        assert "--replace" in run(CAIRN, "snapshot", "restore", top / "urgent", "good").stderr
+        top.mkdir()
         snapshot("restore", top, "good", "--replace")
         assert policies() == own != inherited, policies()
 
