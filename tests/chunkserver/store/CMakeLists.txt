@@ -1,5 +1,5 @@
 cairn_test(cairn_chunkstore_test
-  SOURCES chunk_link_test.cc
+  SOURCES chunk_link_test.cc sparse_chunks_test.cc
           block_doubts_test.cc chunk_cut_test.cc chunk_fill_test.cc chunk_format_test.cc chunk_index_test.cc chunk_reader_test.cc
           chunk_recovery_test.cc chunk_sealer_test.cc chunk_store_test.cc chunk_table_test.cc chunk_writer_test.cc
           disk_health_test.cc failed_write_back_test.cc group_usage_test.cc
