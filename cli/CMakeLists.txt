@@ -27,7 +27,7 @@ cairn_library(cairn_cli
     files/watch_changes.cc files/owner_names.cc
     jobs/clone.cc jobs/job_text.cc jobs/job_verbs.cc jobs/job_wait.cc jobs/restore_from_snapshot.cc
     snapshots/retention.cc snapshots/schedule.cc snapshots/snapshot_verbs.cc
-    jobs/directory_copy.cc jobs/restored_journals.cc
+    jobs/directory_copy.cc jobs/restored_journals.cc jobs/working_directories.cc
     files/pool_rm.cc snapshots/covering_snapshots.cc snapshots/snapshot_ls.cc snapshots/snapshot_versions.cc
     quotas/quota_limits.cc quotas/quota_text.cc quotas/quota_verbs.cc
     trash/deletions.cc trash/journal_pairs.cc trash/trash_pages.cc trash/trash_restore.cc trash/trash_text.cc

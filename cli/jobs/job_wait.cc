@@ -21,6 +21,8 @@ constexpr Duration kFirstJobPoll = std::chrono::milliseconds(10);
 constexpr Duration kLongestJobPoll = std::chrono::milliseconds(250);
 constexpr Duration kQuietStartOfJob = std::chrono::seconds(1);
 constexpr Duration kLongestJobStandstill = std::chrono::minutes(10);
+// A restore in place keeps the subdirectories of such a tree.
+constexpr uint64_t kInodesOfSmallTree = 256;
 
 Status JobGoesOn(ErrorCode code, const std::string& cause, uint64_t id) {
   return Status::Error(code, "{}; job {} goes on, see 'cairn job ls' and 'cairn job cancel {}'",
@@ -137,6 +139,10 @@ Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,
         console.out << "What could not be removed is still at that path.\n";
     } else if (!job.kept_name().empty()) {
       console.out << fmt::format("What was there is now {}.\n", Printable(KeptPathOf(job)));
+    }
+    if (!job.kept_name().empty() && job.done_inodes() > kInodesOfSmallTree) {
+      console.out << "Shells of other users or hosts may still be in a replaced subdirectory, and "
+                     "must change to its path again.\n";
     }
   }
   return ExitCode::kOk;

@@ -17,6 +17,7 @@
 #include "cli/jobs/job_text.h"
 #include "cli/jobs/job_wait.h"
 #include "cli/jobs/restored_journals.h"
+#include "cli/jobs/working_directories.h"
 #include "common/hash.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
@@ -315,6 +316,16 @@ void WarnOfNewOwner(const std::string& source, const Console& console) {
                  "keeps their owners\n";
 }
 
+Result<ExitCode> RestoreBesideShells(const MountCaller& mount, v1::CloneRequest request,
+                                     const std::vector<std::string>& journals,
+                                     const JobOptions& options, const Console& console) {
+  const std::vector<WorkingDirectory> in_use = FindWorkingDirectories(request.shown_target());
+  for (const WorkingDirectory& each : in_use) request.add_working_directories(each.inode);
+  Result<ExitCode> code = RestoreWithJournals(mount, request, journals, options, console);
+  if (code) WarnOfReplacedDirectories(in_use, console);
+  return code;
+}
+
 Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                                         const Console& console) {
   if (options.path.empty() || (options.to && options.to->empty())) {
@@ -365,7 +376,7 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   std::vector<std::filesystem::path> made;
   const Status prepared = options.to ? OkStatus() : MakeMissingParents(mount, place, made, console);
   Result<ExitCode> code = prepared.ok()
-                              ? RestoreWithJournals(mount, request, journals, options.job, console)
+                              ? RestoreBesideShells(mount, request, journals, options.job, console)
                               : Fail(prepared);
   if (code || MayStillSucceed(code.error())) return code;
   for (; !made.empty(); made.pop_back()) (void)::rmdir(made.back().c_str());

@@ -5,6 +5,7 @@
 
 #include "common/printable.h"
 #include "metaserver/jobs/inode_copier.h"
+#include "metaserver/jobs/lock_files.h"
 #include "metaserver/quotas/quota_keeper.h"
 #include "metaserver/quotas/standing.h"
 #include "metaserver/snapshots/past_view.h"
@@ -49,6 +50,15 @@ Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, const v1::Tr
   };
   RETURN_IF_ERROR(
       ScanRows<v1::LifeRecord>(view, schema::kLifePrefix, schema::kLifePrefix, add_life));
+  if (!with_copyable) return found;
+  RETURN_IF_ERROR(
+      view.Scan(schema::kLockPrefix, schema::kLockPrefix, [&](std::string_view key, auto) {
+        const InodeId file(schema::KeyNumber(key.substr(1)));
+        const v1::InodeRecord record = LoadInode(view, file).value_or(v1::InodeRecord());
+        if (record.attributes().links() > 0 && IsHeldLockFile(view, file))
+          found.emplace(record.parent());
+        return true;
+      }));
   return found;
 }
 

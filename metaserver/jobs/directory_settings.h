@@ -1,5 +1,5 @@
 // What is bound to the inode of a directory, and so has to survive a restore: quotas, schedules,
-// snapshots, queues, exports, mounts, freezes and registrations. Pure.
+// snapshots, queues, exports, mounts, freezes, lock files and registrations. Pure.
 #pragma once
 
 #include <map>

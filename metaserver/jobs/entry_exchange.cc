@@ -12,6 +12,7 @@
 #include "metaserver/jobs/entry_moves.h"
 #include "metaserver/jobs/hidden_tree.h"
 #include "metaserver/jobs/job_target.h"
+#include "metaserver/jobs/lock_files.h"
 #include "metaserver/jobs/step_recall.h"
 #include "metaserver/snapshots/kept_settings.h"
 #include "metaserver/transactions/lives.h"
@@ -145,7 +146,9 @@ class EntryExchange {
     // The replaced tree has its empty directories too.
     while (progress_.next_directory() > 0 && pair().aside() == 0)
       RETURN_IF_ERROR(MakeHighestMissingAside());
-    for (const v1::DentryRecord& entry : entries) RETURN_IF_ERROR(SetAside(entry));
+    for (const v1::DentryRecord& entry : entries) {
+      if (!IsHeldLockFile(txn_, InodeId(entry.inode()))) RETURN_IF_ERROR(SetAside(entry));
+    }
     return OkStatus();
   }
 
@@ -159,6 +162,10 @@ class EntryExchange {
     if (is_resumed_) RETURN_IF_ERROR(SetJournalsAside(entries));
     for (const v1::DentryRecord& entry : entries) {
       ASSIGN_OR_RETURN(const auto taken, FindEntry(txn_, live, entry.name()));
+      if (taken && IsHeldLockFile(txn_, InodeId(taken->inode())) &&
+          IsEmptyFile(txn_, InodeId(entry.inode()))) {
+        continue;
+      }
       if (taken) RETURN_IF_ERROR(SetAside(*taken));
       RETURN_IF_ERROR(ShowEntry(hidden, entry, live, now(), txn_));
     }

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "metaserver/jobs/restore_usage.h"
 #include "metaserver/queues/jobs.h"
 #include "metaserver/snapshots/past_view.h"
+#include "metaserver/snapshots/snapshot_rows.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -24,6 +26,8 @@ namespace cairn {
 namespace {
 
 constexpr size_t kMaxPlainDirectoriesTried = 256;
+// Each costs a scan of as many entries as a command can move.
+constexpr int kMaxLargeDirectoriesSkipped = 4;
 
 // Returns whether the live directory will guard the restored entries as the snapshot did.
 bool WillGuardAlike(const v1::Attributes& live, const v1::Attributes& restored,
@@ -112,12 +116,13 @@ class PlainDirectories {
       ASSIGN_OR_RETURN(const bool fits, Reserve(progress_.directories(i), i));
       if (!fits) return OkStatus();
     }
-    for (size_t i = 0; i < std::min(candidates_.size(), kMaxPlainDirectoriesTried); ++i) {
-      const Pair pair = candidates_[i];
+    int skipped = 0;
+    for (size_t tried = 0; tried < kMaxPlainDirectoriesTried && !candidates_.empty(); ++tried) {
+      const Pair pair = candidates_.extract(candidates_.begin()).mapped();
       if (!MayStay(pair)) continue;
       ASSIGN_OR_RETURN(const bool fits, Reserve(pair, progress_.directories_size()));
-      if (!fits) break;
-      *progress_.add_directories() = pair;
+      if (fits) *progress_.add_directories() = pair;
+      if (!fits && ++skipped == kMaxLargeDirectoriesSkipped) break;
     }
     return OkStatus();
   }
@@ -158,14 +163,16 @@ class PlainDirectories {
     ASSIGN_OR_RETURN(const auto live, List(pair.live()));
     ASSIGN_OR_RETURN(const auto restored, List(pair.restored()));
     const size_t moves = std::max(live.size(), restored.size());
-    if (moves >= left_) return false;
+    const auto is_frozen = [this](const v1::DentryRecord& entry) { return IsFrozenFile(entry); };
+    if (moves >= left_ || std::ranges::any_of(live, is_frozen)) return false;
     left_ -= moves;
     for (const v1::DentryRecord& entry : live) {
-      if (IsFrozenFile(entry)) return false;
       if (!S_ISDIR(entry.mode()) || paired_.contains(entry.inode())) continue;
       ASSIGN_OR_RETURN(const auto other, FindEntry(txn_, InodeId(pair.restored()), entry.name()));
       if (!other || !S_ISDIR(other->mode())) continue;
-      Pair& candidate = candidates_.emplace_back();
+      const bool is_hidden = entry.name().starts_with('.') || hidden_.contains(pair.live());
+      if (is_hidden) hidden_.insert(entry.inode());
+      Pair& candidate = candidates_.emplace(is_hidden, Pair())->second;
       candidate.set_live(entry.inode());
       candidate.set_restored(other->inode());
       candidate.set_parent(static_cast<uint32_t>(index));
@@ -177,11 +184,35 @@ class PlainDirectories {
   v1::Replacement& progress_;
   const MetadataTransaction& txn_;
   std::set<uint64_t> paired_;
-  std::vector<Pair> candidates_;
+  std::set<uint64_t> hidden_;  // Such as all in `.git`. People rarely work in these.
+  std::multimap<bool, Pair>
+      candidates_;  // By whether they are hidden, and then as they were found.
   size_t left_ = kMostEntriesReplaced;
 };
 
 }  // namespace
+
+bool CanKeepUnnoticed(const ReadView& view, const v1::TreeJobOrder& order, InodeId directory) {
+  const InodeId top = LiveTargetOf(view, order);
+  if (!LiesInTree(view, directory, top).value_or(false)) return false;
+  std::vector<v1::InodeRecord> way;
+  for (InodeId at = directory;; at = InodeId(way.back().parent())) {
+    Result<v1::InodeRecord> live = LoadDirectory(view, at);
+    if (!live || !IsOwner(live->attributes(), order.caller()) || !CheckNotFrozen(view, *live).ok())
+      return false;
+    if (at == top) break;
+    way.push_back(*std::move(live));
+  }
+  const PastView past(view);
+  for (InodeId then(order.inode()); !way.empty(); way.pop_back()) {
+    then = InodeId(LoadEntry(past, then, way.back().name()).value_or(v1::DentryRecord()).inode());
+    const auto restored = LoadDirectory(past, then);
+    if (!restored || !IsOwner(restored->attributes(), order.caller())) return false;
+    const InodeId itself = InodeInSlot(SlotOf(then), InodeId(way.back().attributes().inode()));
+    if (itself != then && LoadDirectory(past, itself)) return false;  // It was renamed.
+  }
+  return true;
+}
 
 Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::TreeJobRecord& job,
                        const MetadataTransaction& txn) {

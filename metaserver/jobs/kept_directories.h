@@ -12,4 +12,8 @@ namespace cairn {
 Status PairDirectories(const v1::InodeRecord& top, const v1::Time& now, v1::TreeJobRecord& job,
                        const MetadataTransaction& txn);
 
+// Returns whether the directory lies below the order's target, and keeping it would change nothing
+// else about the restore: the snapshot has its path, and the caller owns all on the way.
+bool CanKeepUnnoticed(const ReadView& view, const v1::TreeJobOrder& order, InodeId directory);
+
 }  // namespace cairn

@@ -10,6 +10,7 @@
 #include "common/cluster_version.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/jobs/job_target.h"
+#include "metaserver/jobs/kept_directories.h"
 #include "metaserver/jobs/tree_job_info.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/jobs/tree_job_runner.h"
@@ -28,6 +29,7 @@ using CloneCall = PendingRequest<v1::CloneRequest, v1::TreeJobInfo>;
 constexpr size_t kMostClonePathBytes = 4096;
 constexpr int64_t kSecondsThatEndedJobsShow = int64_t{24} * 3600;
 constexpr int kMostJobsListed = 64;
+constexpr int kMaxWorkingDirectories = 64;
 
 struct ClonePlace {
   InodeId directory;  // It is 0 for the directory of the request itself.
@@ -167,6 +169,14 @@ void AddMountedDirectories(const ReadView& view, const SessionTable& sessions,
   }
 }
 
+void AddWorkingDirectories(const ReadView& view, const v1::CloneRequest& request,
+                           v1::TreeJobOrder& order) {
+  for (int i = 0; i < std::min(request.working_directories_size(), kMaxWorkingDirectories); ++i) {
+    const InodeId directory(request.working_directories(i));
+    if (CanKeepUnnoticed(view, order, directory)) order.add_mounted_directories(directory.value);
+  }
+}
+
 uint64_t ExportSerialOf(const Principal& principal) {
   return principal.export_rule() == nullptr ? 0 : principal.export_rule()->serial();
 }
@@ -188,7 +198,10 @@ void HandleClone(const HandlerParts& parts, const CloneCall& call) {
   if (parts.leases.DeferIfDelegated(SessionId(), passed, again)) return;
   if (!order) return call.Fail(order.error());
   order->set_export_serial(ExportSerialOf(call.principal()));
-  if (order->is_in_place()) AddMountedDirectories(*parts.state.View(), parts.sessions, *order);
+  if (order->is_in_place()) {
+    AddMountedDirectories(*parts.state.View(), parts.sessions, *order);
+    AddWorkingDirectories(*parts.state.View(), call.request(), *order);
+  }
   parts.tree_jobs.StartJob(*std::move(order), ReplyWithJob(parts, call));
 }
 

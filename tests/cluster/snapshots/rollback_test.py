@@ -1,6 +1,7 @@
 """A restore in place harms no running program, and no setting depends on the size of the tree."""
 
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
@@ -110,6 +111,43 @@ def no_change_comes_between_the_steps_of_a_large_exchange():
         assert len(before) + len(after) == max(after)
 
 
+def a_held_lock_still_excludes_others():
+    with cluster(mounts=2, **SMALL) as c:
+        top = make(c.mount / "top", "file")
+        (top / "old.lock").touch()
+        snapshot("create", c.mount, "good")
+        (top / "run").mkdir()
+        with open(top / "old.lock") as old, open(top / "run/new.lock", "w") as new:
+            for lock in (old, new):
+                fcntl.flock(lock, fcntl.LOCK_EX)
+            replace(top)
+            for name in ("old.lock", "run/new.lock"):
+                other = run("flock", "-n", c.mounts[1] / "top" / name, "true", check=False)
+                assert other.returncode == 1, other
+        replace(top)
+        assert names(top) == ["file", "old.lock"]
+        c.cairn("fsck")
+
+
+def a_shell_stays_in_the_restored_tree_or_is_named():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "src/a/b/file", "docs/a/b/file",
+                   *(f".git/{number}/file" for number in range(300)))
+        snapshot("create", c.mount, "git")
+        inode = (top / "docs/a/b").stat().st_ino
+        replace(top, "git")
+        assert (top / "docs/a/b").stat().st_ino == inode, "hidden directories go last"
+
+        make(top, *(f"{number}/file" for number in range(300)))
+        snapshot("create", c.mount, "good")
+        restore = f"{CAIRN} snapshot restore {top} good --replace 2>&1"
+        told = shell(f"echo bad > file; {restore}; cat file", top / "src/a/b")
+        assert told.endswith("src/a/b/file") and "other users or hosts" in told, told
+        told = shell(restore, make(top / "new", "file"))
+        assert f"was in {top}/new" in told and not (top / "new").exists(), told
+        c.cairn("fsck")
+
+
 def every_subdirectory_keeps_its_present_layout_and_trash_time():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", "a/b/limited/file", "a/b/freed/file",
@@ -176,6 +214,8 @@ if __name__ == "__main__":
          an_idle_connection_keeps_its_removed_database_in_the_trash,
          short_connections_get_the_old_database_or_the_new_one,
          no_change_comes_between_the_steps_of_a_large_exchange,
+         a_held_lock_still_excludes_others,
+         a_shell_stays_in_the_restored_tree_or_is_named,
          every_subdirectory_keeps_its_present_layout_and_trash_time,
          a_restored_parent_has_its_settings_and_history,
          swapped_directories_show_the_history_of_their_restored_files,
