@@ -8,7 +8,9 @@
 #include "cairn/v1/snapshots.pb.h"
 #include "cli/files/change_text.h"
 #include "cli/files/mount_caller.h"
+#include "cli/jobs/job_wait.h"
 #include "cli/output/quantities.h"
+#include "cli/snapshots/covering_snapshots.h"
 #include "cli/snapshots/schedule.h"
 #include "cli/snapshots/snapshot_ls.h"
 #include "cli/verb.h"
@@ -110,6 +112,21 @@ std::string DifferenceLine(const v1::Difference& difference, bool json) {
   return kind + " " + from + shown(difference.path());
 }
 
+Status ExplainFailedDiff(const TreeSnapshotOptions& options, const Status& failure) {
+  if (failure.code() != ErrorCode::kNotFound) return failure;
+  const auto above = FindCoveringSnapshots(ShownPath(options.directory));
+  for (const CoveringSnapshot& each : above.value_or(std::vector<CoveringSnapshot>())) {
+    if (each.info.name() != options.name || each.directory == ShownPath(options.directory))
+      continue;
+    return Status::Error(ErrorCode::kNotFound,
+                         "the snapshot is one of a directory above: give {}, or run diff -r {} {}",
+                         QuotedPath(each.directory.string()),
+                         QuotedPath(options.directory + "/.snapshots/" + each.info.name()),
+                         QuotedPath(options.directory));
+  }
+  return failure;
+}
+
 Result<ExitCode> RunSnapshotDiff(const TreeSnapshotOptions& options, const MountCaller& mount,
                                  const Console& console) {
   v1::DiffSnapshotsRequest request;
@@ -117,7 +134,8 @@ Result<ExitCode> RunSnapshotDiff(const TreeSnapshotOptions& options, const Mount
   if (options.newer) request.set_to(*options.newer);
   do {
     v1::DiffSnapshotsResponse page;
-    RETURN_IF_ERROR(AboutDirectory(options, mount.Call(v1::FILES_DIFF_SNAPSHOTS, request, page)));
+    RETURN_IF_ERROR(AboutDirectory(
+        options, ExplainFailedDiff(options, mount.Call(v1::FILES_DIFF_SNAPSHOTS, request, page))));
     std::string lines;
     for (const v1::Difference& difference : page.differences()) {
       lines += DifferenceLine(difference, options.json) + "\n";

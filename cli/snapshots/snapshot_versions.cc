@@ -41,6 +41,15 @@ bool IsSameVersion(const struct stat& a, const struct stat& b) {
   return key(a) == key(b);
 }
 
+// A restored file is a new inode with the modification time of its source.
+bool IsCurrent(const struct stat& past, const struct stat& live) {
+  const bool is_other_inode = FromShownInode(past.st_ino) % kFirstInodeInSnapshots != live.st_ino;
+  return IsSameVersion(past, live) ||
+         (is_other_inode && past.st_mtim.tv_nsec != 0 && past.st_size == live.st_size &&
+          past.st_mtim.tv_sec == live.st_mtim.tv_sec &&
+          past.st_mtim.tv_nsec == live.st_mtim.tv_nsec);
+}
+
 // A database commits to its write-ahead log, and its own file stays as it is.
 struct stat StatLogOf(const std::string& path) {
   for (const char* suffix : {"-wal", ".wal"}) {
@@ -103,8 +112,8 @@ Result<ExitCode> RunSnapshotVersions(const VersionsOptions& options, const Conso
   Table table({"MODIFIED", "SIZE", "SNAPSHOTS", "CURRENT", "PATH"});
   for (const FileVersion& version : versions) {
     const struct stat& attributes = version.attributes;
-    const bool is_current = exists && IsSameVersion(attributes, live) &&
-                            IsSameVersion(version.log, StatLogOf(path.string()));
+    const bool is_current =
+        exists && IsCurrent(attributes, live) && IsCurrent(version.log, StatLogOf(path.string()));
     table.Add({LocalTime(attributes.st_mtime),
                FormatBytes(static_cast<uint64_t>(attributes.st_size)),
                std::to_string(version.snapshots.size()), is_current ? "yes" : "no",

@@ -36,6 +36,10 @@ Result<std::string> FindTrashBase(const std::vector<std::string*>& paths) {
   std::erase_if(directories, [](const std::string* path) { return !IsExistingDirectory(*path); });
   for (std::string* path : directories) *path += "/_";
   ASSIGN_OR_RETURN(std::filesystem::path base, CommonDirectoryOf(paths));
+  if (*paths.front() != *paths.back() &&
+      internal::StatusOf(FindLocalFile(base.string())).code() == ErrorCode::kInvalidArgument) {
+    return Fail(ErrorCode::kCrossDevice, "the path and --to must be on one Cairn mount");
+  }
   for (; MayClimbFrom(base); base = base.parent_path()) {
     for (std::string* path : paths) *path = (base.filename() / *path).string();
   }

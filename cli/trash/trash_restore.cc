@@ -244,9 +244,10 @@ ExitCode RefuseMerge(const PathUndo& undo, bool json, const Console& console) {
                     "the removed tree and the present one have {} in common, such as {}, so "
                     "nothing was restored. "
                     "Use --to PATH to get the removed tree beside it, or --merge to add the files "
-                    "whose names are free",
+                    "whose names are free. If you remove the present one, restore with --id {}",
                     CountText(undo.plan.conflicts.size(), "name"),
-                    QuotedPath(undo.scope->TargetOf(undo.plan.conflicts.front())));
+                    QuotedPath(undo.scope->TargetOf(undo.plan.conflicts.front())),
+                    undo.choice.chosen.front().name);
   PrintFailure(conflict, ExitCode::kRefused, json, console);
   return ExitCode::kRefused;
 }

@@ -58,11 +58,12 @@ Result<uint64_t> ParseRemovalTime(const std::string& text, uint64_t now_ms) {
        {"%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d", "%H:%M:%S", "%H:%M"}) {
     const auto now = static_cast<std::time_t>(now_ms / 1000);
     std::tm parts{};
-    ::localtime_r(&now, &parts);  // A time without a date is today's.
+    ::localtime_r(&now, &parts);  // A time without a date is the last such time.
     parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
     parts.tm_isdst = -1;
     const char* end = ::strptime(text.c_str(), form, &parts);
     if (end == nullptr || *end != '\0') continue;
+    if (std::tm today = parts; form[1] == 'H' && std::mktime(&today) > now) --parts.tm_mday;
     return static_cast<uint64_t>(std::max<std::time_t>(std::mktime(&parts), 0)) * 1000;
   }
   return Fail(ErrorCode::kInvalidArgument,

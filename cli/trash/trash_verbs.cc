@@ -116,6 +116,27 @@ Status CheckParentsResolve(const std::filesystem::path& path) {
   return OkStatus();
 }
 
+// `ls` shows those too, so the user would expect them to be gone.
+void MentionFormerDirectories(const std::string& directory, const Console& console) {
+  const Result<TrashPlace> place = OpenTrashPlace(directory, /*with_former=*/true);
+  if (!place || !IsExistingDirectory(directory + "/")) return;
+  v1::ListTrashRequest request;
+  request.set_below(place->below);
+  request.set_is_complete(true);
+  request.set_depth(v1::ListTrashRequest::TREE);
+  v1::ListTrashResponse page;
+  const auto is_former = [](const v1::TrashItem& item) {
+    return item.is_in_removed_directory() && !item.is_purged() && !item.is_restored();
+  };
+  if (place->mount.Call(v1::FILES_LIST_TRASH, request, page).ok() &&
+      std::ranges::any_of(page.items(), is_former)) {
+    console.err << fmt::format(
+        "cairn: the trash still has an earlier directory {}: to erase that, empty the parent, or "
+        "move the present one away and repeat the command\n",
+        QuotedPath(directory));
+  }
+}
+
 // The entry of a directory goes in the pass after those inside it.
 Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& console) {
   v1::EmptyTrashRequest request;
@@ -146,6 +167,7 @@ Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& conso
     } while (!request.cursor().empty());
   }
   progress.Clear();
+  if (refused == 0 && !options.older) MentionFormerDirectories(options.directory, console);
   const ExitCode code = refused == 0 ? ExitCode::kOk : ExitCode::kPartial;
   if (options.json) {
     PrintJson({{"removed", std::to_string(removed)}, {"refused", std::to_string(refused)}},

@@ -151,6 +151,17 @@ Status SucceedRestored(const ReadView& view, const v1::InodeRecord& restored,
   return OkStatus();
 }
 
+Status InheritHistory(const v1::InodeRecord& restored, InodeId directory, const v1::Time& now,
+                      MetadataTransaction& txn) {
+  const auto& former = restored.former_inodes();
+  if (former.empty() || former[0] == directory.value) return OkStatus();
+  ASSIGN_OR_RETURN(v1::InodeRecord live, LoadDirectory(txn, directory));
+  for (const uint64_t inode : former) AddFormerInode(inode, live);
+  txn.StoreInode(live);
+  txn.EndChange(now);
+  return OkStatus();
+}
+
 Status CheckNoSettingsStranded(const ReadView& view, InodeId top, const v1::TreeJobOrder& order) {
   ASSIGN_OR_RETURN(const auto all, FindAllWithSettings(view, order, /*with_copyable=*/false));
   const PastView past(view);

@@ -22,6 +22,8 @@ TEST(TrashTextTest, ATimeIsADurationAgoOrAsTheListShowsIt) {
   EXPECT_EQ(ParseRemovalTime(LocalTime(1'800'000'000), 0).value_or(1), 1'800'000'000'000u);
   EXPECT_EQ(ParseRemovalTime(LocalTime(1'800'000'000).substr(11), 1'800'000'030'000).value_or(1),
             1'800'000'000'000u);
+  EXPECT_EQ(ParseRemovalTime(LocalTime(1'800'000'000).substr(11), 1'800'086'000'000).value_or(1),
+            1'800'000'000'000u);
   EXPECT_FALSE(ParseRemovalTime("2026-11-26 noon", 0));
 }
 

@@ -189,6 +189,26 @@ def swapped_directories_show_the_history_of_their_restored_files():
             assert names(top / path / ".snapshots/good") == names(top / path), path
 
 
+def the_commands_say_what_a_restore_has_left_and_brought():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "file", "other")
+        snapshot("create", c.mount, "good")
+        assert "diff -r" in cairn("snapshot", "diff", top, "good").stderr
+        shell("rm -r top; mkdir top", c.mount)
+        assert "an earlier directory" in trash("empty", top).stderr
+        assert "one Cairn mount" in cairn("trash", "restore", top, "--to", c.root / "x").stderr
+        make(top, "file")
+        refused = cairn("trash", "restore", top)
+        assert "restore with --id d" in refused.stderr, refused
+        (top / "file").rename(top / "new")
+        trash("restore", top)
+        assert names(top / ".snapshots/good") == ["file", "other"]
+        assert trash("empty", top).stderr == ""
+        version, = json.loads(snapshot("versions", top / "file", "--json"))["versions"]
+        assert version["current"]
+        c.cairn("fsck")
+
+
 def a_frozen_tree_stays_or_the_rollback_is_refused():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", "code", "sets/early/file", "sets/late/file")
@@ -219,4 +239,5 @@ if __name__ == "__main__":
          every_subdirectory_keeps_its_present_layout_and_trash_time,
          a_restored_parent_has_its_settings_and_history,
          swapped_directories_show_the_history_of_their_restored_files,
+         the_commands_say_what_a_restore_has_left_and_brought,
          a_frozen_tree_stays_or_the_rollback_is_refused)
