@@ -1,4 +1,6 @@
 // `cairn clone` (docs/operations/clones.md).
+#include <sys/stat.h>
+
 #include <memory>
 #include <string>
 
@@ -26,6 +28,11 @@ Result<ExitCode> RunCloneVerb(const CloneOptions& options, const Console& consol
   if (FindLocalFile(request.shown_target())) {
     return Fail(ErrorCode::kExists, "{} exists; name the clone itself, and not its directory",
                 Printable(options.target));
+  }
+  if (const Result<LocalFile> source = FindLocalFile(options.source);
+      source && !S_ISDIR(source->mode) && options.target.ends_with('/')) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "the target is the path of the clone, not a directory");
   }
   ASSIGN_OR_RETURN(const MountCaller mount, OpenAboveBoth(request));
   for (const std::string& suffix : FindJournals(options.source)) {

@@ -281,6 +281,12 @@ void DropRepeatedSteps(std::vector<PathUndo>& undos) {
   }
 }
 
+bool RestoresOneFile(const UndoPlan& plan) {
+  if (plan.steps.empty()) return false;
+  const v1::TrashItem& first = *plan.steps.front().items.front();
+  return first.path().empty() && !S_ISDIR(first.mode());
+}
+
 // All paths are planned before any is restored.
 Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const UndoCriteria criteria, ParseUndoCriteria(options));
@@ -296,6 +302,10 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
     }
     if (!options.merge && !undo->plan.conflicts.empty() && !undo->plan.steps.empty()) {
       return RefuseMerge(*undo, options.job.json, console);
+    }
+    if (options.to && options.to->ends_with('/') && RestoresOneFile(undo->plan)) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  "--to takes the new path of the file, not a directory");
     }
     undos.push_back(*std::move(undo));
   }

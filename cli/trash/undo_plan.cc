@@ -301,12 +301,13 @@ class UndoPlanner {
   }
 
   void NoteOtherVersions() {
-    if (criteria_.entry != 0 || !criteria_.deletions.empty()) return;
+    if (criteria_.entry != 0) return;
     std::map<std::string, std::set<uint64_t>> versions;
     for (const v1::TrashItem& item : tree_.items) {
       const auto placed = placed_.find(item.path());
       if (placed == placed_.end() || !IsOtherVersion(item, *placed->second.item)) continue;
-      versions[item.path()].insert(item.id());
+      const bool is_of_same = item.deletion().id() == placed->second.item->deletion().id();
+      if (criteria_.deletions.empty() || is_of_same) versions[item.path()].insert(item.id());
     }
     for (const auto& [path, ids] : versions) {
       const bool is_older = *ids.begin() < placed_.at(path).item->id();

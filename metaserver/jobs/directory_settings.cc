@@ -151,12 +151,13 @@ Status SucceedRestored(const ReadView& view, const v1::InodeRecord& restored,
   return OkStatus();
 }
 
-Status InheritHistory(const v1::InodeRecord& restored, InodeId directory, const v1::Time& now,
+Status SucceedRemoved(const v1::InodeRecord& restored, InodeId directory, const v1::Time& now,
                       MetadataTransaction& txn) {
   const auto& former = restored.former_inodes();
   if (former.empty() || former[0] == directory.value) return OkStatus();
   ASSIGN_OR_RETURN(v1::InodeRecord live, LoadDirectory(txn, directory));
-  for (const uint64_t inode : former) AddFormerInode(inode, live);
+  if (live.attributes().uid() != restored.attributes().uid()) return OkStatus();
+  RETURN_IF_ERROR(SucceedRestored(txn, restored, live));
   txn.StoreInode(live);
   txn.EndChange(now);
   return OkStatus();

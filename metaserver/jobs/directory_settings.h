@@ -31,8 +31,8 @@ void KeepPolicies(const ReadView& view, InodeId live_parent, const SourceEntry& 
 Status SucceedRestored(const ReadView& view, const v1::InodeRecord& restored,
                        v1::InodeRecord& live);
 
-// Lets `.snapshots` of a directory that was created again show the history of the removed one.
-Status InheritHistory(const v1::InodeRecord& restored, InodeId directory, const v1::Time& now,
+// Does the same for a directory that its owner has created again, and that receives trash entries.
+Status SucceedRemoved(const v1::InodeRecord& restored, InodeId directory, const v1::Time& now,
                       MetadataTransaction& txn);
 
 // Fails if a directory below `top` was renamed since the order's snapshot, and has settings that

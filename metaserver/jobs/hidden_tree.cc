@@ -277,7 +277,7 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
     RestoreSettings(top, InodeId(job.top()), txn);
   } else if (job.order().has_trash() && job.order().relinks()) {
     RETURN_IF_ERROR(MergeSettings(top, InodeId(job.order().directory()), txn));
-    RETURN_IF_ERROR(InheritHistory(copy, InodeId(job.order().directory()), now, txn));
+    RETURN_IF_ERROR(SucceedRemoved(copy, InodeId(job.order().directory()), now, txn));
   }
   if (job.order().is_in_place()) CountAdded(copy, txn, job);
   job.set_done_inodes(1);

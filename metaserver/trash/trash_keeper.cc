@@ -139,7 +139,9 @@ bool TrashKeeper::GoesByItself(const NameChange& name) const {
     const std::optional<v1::LifeRecord> life = FindLife(txn_, name.inode);
     if (life && life->lock_index() != 0) return true;
   }
-  if (books.queue_count() == 0) return false;
+  // A worker finishes a job in a transaction. Any other removal may be an accident.
+  if (books.queue_count() == 0 || (RecordsDeletions(txn_.state()) && !command_.has_transact()))
+    return false;
   const std::optional<v1::JobRecord> job = FindJob(txn_, name.inode);
   return job && (job->state() == v1::JobRecord::TAKEN || job->state() == v1::JobRecord::LOCKED);
 }

@@ -19,6 +19,11 @@ def query(database, statement):
     return run("sqlite3", "-cmd", ".timeout 20000", database, statement).stdout
 
 
+def newest_deletion(directory):
+    entries = map(json.loads, trash("ls", directory, "--json").stdout.splitlines())
+    return max(entries, key=lambda entry: int(entry["id"]))["deletion"]
+
+
 def policies(directory):
     (directory / "probe").mkdir()
     kept = json.loads(trash("set", directory / "probe", "--keep", "inherit", "--json").stdout)
@@ -70,6 +75,22 @@ def an_idle_connection_keeps_its_removed_database_in_the_trash():
             assert cairn("trash", "restore", top).returncode == 7 and names(top) == ["readme"]
         wait_until(lambda: cairn("trash", "restore", top).returncode == 0, 20, "the close")
         assert query(top / "db", "select count(*) from t") == "0\n"
+
+
+def a_removed_queue_comes_back_with_the_job_that_was_running():
+    with cluster(mounts=2, **SMALL) as c:
+        jobs, started = c.mount / "jobs", c.root / "started"
+        run(CAIRN, "queue", "create", jobs)
+        for name in ("done", "running", "waiting"):
+            run(CAIRN, "queue", "put", jobs, "--name", name, name)
+        run(CAIRN, "queue", "work", jobs, "--once", "true")
+        with subprocess.Popen([CAIRN, "queue", "work", c.mounts[1] / "jobs", "--once", "--",
+                               "sh", "-c", f"touch {started}; exec tail -f /dev/null"]):
+            wait_until(started.exists, 20, "the job")
+            run("rm", "-r", jobs)
+        trash("restore", jobs)
+        assert names(jobs) == ["running", "waiting"], names(jobs)
+        c.cairn("fsck")
 
 
 def check_rollbacks_beside_short_connections(c, files, rounds):
@@ -176,6 +197,9 @@ def a_restored_parent_has_its_settings_and_history():
         assert run(CAIRN, "snapshot", "restore", top / "deep/urgent", "good").stderr == ""
         assert names(top) == ["deep", "deep/urgent"] and policies(top) == own and not fits(top, 2)
         assert (top / ".snapshots/good/other").exists()
+        shell("rm -r top; mkdir top", c.mount)
+        trash("restore", top, "--id", newest_deletion(c.mount))
+        assert policies(top) == own
         c.cairn("fsck")
 
 
@@ -193,10 +217,12 @@ def the_commands_say_what_a_restore_has_left_and_brought():
     with cluster(**SMALL) as c:
         top = make(c.mount / "top", "file", "other")
         snapshot("create", c.mount, "good")
+        assert_fails(cairn("clone", top / "file", f"{top}/new/"), 2, "not a directory")
         assert "diff -r" in cairn("snapshot", "diff", top, "good").stderr
         shell("rm -r top; mkdir top", c.mount)
         assert "an earlier directory" in trash("empty", top).stderr
         assert "one Cairn mount" in cairn("trash", "restore", top, "--to", c.root / "x").stderr
+        assert_fails(cairn("trash", "restore", top / "file", "--to", f"{top}/new/"), 2, "--to")
         make(top, "file")
         refused = cairn("trash", "restore", top)
         assert "restore with --id d" in refused.stderr, refused
@@ -206,6 +232,10 @@ def the_commands_say_what_a_restore_has_left_and_brought():
         assert trash("empty", top).stderr == ""
         version, = json.loads(snapshot("versions", top / "file", "--json"))["versions"]
         assert version["current"]
+        shell("""python3 -c 'import os; [os.rename(n, "one") for n in ("new", "file", "other")]'""",
+              top)
+        told = trash("restore", top, "--id", newest_deletion(top), "--to", c.mount / "old").stderr
+        assert "older version stays" in told, told
         c.cairn("fsck")
 
 
@@ -232,6 +262,7 @@ def a_frozen_tree_stays_or_the_rollback_is_refused():
 if __name__ == "__main__":
     main(an_idle_connection_blocks_the_rollback_of_its_database,
          an_idle_connection_keeps_its_removed_database_in_the_trash,
+         a_removed_queue_comes_back_with_the_job_that_was_running,
          short_connections_get_the_old_database_or_the_new_one,
          no_change_comes_between_the_steps_of_a_large_exchange,
          a_held_lock_still_excludes_others,
