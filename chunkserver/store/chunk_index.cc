@@ -153,6 +153,8 @@ Result<std::vector<ChunkId>> IndexView::Ids(const std::string& prefix, std::stri
   leveldb::ReadOptions options;
   options.snapshot = snapshot_;
   options.verify_checksums = true;
+  // A listing that reaches its end steps over all removed journal rows, which nobody needs again.
+  options.fill_cache = false;
   std::unique_ptr<leveldb::Iterator> it(db_.NewIterator(options));
   std::vector<ChunkId> ids;
   for (it->Seek(from); it->Valid() && it->key().starts_with(prefix) && ids.size() < limit;
