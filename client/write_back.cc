@@ -223,6 +223,16 @@ Result<OpenFilePtr> WriteBack::Reopen(const File& file, Deadline deadline) {
   return std::move(opened->file);
 }
 
+// A closed file becomes idle on another thread, which lists it again if it still has own writes.
+void WriteBack::GiveUp(FileWriter& writer) {
+  const auto snapshot = writer.SnapshotForSync(Deadline::After(Duration::zero()));
+  if (snapshot && !snapshot->chunks.empty() && !writer.HasHandles()) {
+    writer.OnSnapshotSynced(snapshot->acknowledgements,
+                            {OkStatus(), snapshot->chunks.WithoutOwnWrites(), OkStatus()});
+  }
+  unsynced_.Forget(writer.id());
+}
+
 Status WriteBack::SyncReopened(const std::vector<File>& files, Deadline deadline) {
   Status status;
   std::vector<OpenFilePtr> handles;
@@ -250,7 +260,7 @@ Status WriteBack::SyncReopened(const std::vector<File>& files, Deadline deadline
     const ErrorCode code = internal::StatusOf(handle).code();
     const bool is_gone = code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound;
     if (!is_gone) KeepFirstFailure(status, internal::StatusOf(handle));
-    if (is_gone || IsRefusedOpen(code)) unsynced_.Forget(file.writer->id());
+    if (is_gone || IsRefusedOpen(code)) GiveUp(*file.writer);
     if (handles.size() == kMaxReopenedFiles) sync();
   }
   sync();

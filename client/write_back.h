@@ -52,6 +52,7 @@ class WriteBack {
   Status SyncChunks(const std::vector<File>& files, Deadline deadline);
   // Opens the files again for new tokens, and syncs them.
   Status SyncReopened(const std::vector<File>& files, Deadline deadline);
+  void GiveUp(FileWriter& writer);
   Result<OpenFilePtr> Reopen(const File& file, Deadline deadline);
   // Syncs the files that were closed long ago, and the oldest of too many.
   void SyncOldFiles();
