@@ -212,6 +212,11 @@ bool MovePlan::HasRoomFor(const v1::PlacementGroup& group, ServerId disk) const 
   return bytes == 0 || load.bytes + bytes <= (1 - kLeastRoomLeft) * load.room;
 }
 
+bool MovePlan::WillBeFull(ServerId disk) const {
+  const TargetLoads::Disk& load = loads_.DiskOf(disk);
+  return 100 * load.bytes > static_cast<double>(policy_.full_percent) * load.room;
+}
+
 // Of disks with the same bytes on their way, the emptiest comes first. One that is much fuller than
 // most comes last, as a small disk soon is.
 double MovePlan::LoadOn(TargetLoads::Scale scale, ServerId disk) const {

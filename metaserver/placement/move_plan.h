@@ -71,6 +71,8 @@ class MovePlan {
   DiskRanking::Choice ChooseRepairTarget(
       const v1::PlacementGroup& group, absl::FunctionRef<bool(const PlacementTarget&)> is_allowed);
   bool HasRoomFor(const v1::PlacementGroup& group, ServerId disk) const;
+  // Returns whether the copies under way will take the disk to the placement limit.
+  bool WillBeFull(ServerId disk) const;
 
   void NoteRepair(const v1::PlacementGroup& group);
   // The group waits for its turn at this disk, which the rest of the plan reckons with.

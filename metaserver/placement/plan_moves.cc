@@ -56,13 +56,16 @@ void Grow(MovePlan& plan, const GroupStanding& standing) {
   };
   // Nothing is at risk in a drain, so its bytes go where they can stay.
   const bool is_urgent = standing.serving < standing.wanted && !standing.is_light;
-  const auto choose = [&](absl::FunctionRef<bool(const PlacementTarget&)> is_allowed) {
+  const bool may_wait = !IsLastCopy(standing.serving, standing.wanted);
+  const auto choose = [&](absl::FunctionRef<bool(const PlacementTarget&)> suits) {
+    const auto is_allowed = [&](const PlacementTarget& target) {
+      return suits(target) && !(may_wait && plan.WillBeFull(target.id));
+    };
     return is_urgent ? plan.ChooseRepairTarget(group, is_allowed)
                      : plan.ChooseTarget(group, is_allowed);
   };
   const ServerId primary(PrimaryOf(group)->server());
   const bool can_send = plan.TrafficOf(primary).copies_out < plan.policy().copies_out;
-  const bool may_wait = !IsLastCopy(standing.serving, standing.wanted);
   const DiskRanking::Choice best = choose(is_reliable);
   const bool is_busy = best.disk != nullptr && (!can_send || !is_free(*best.disk));
   if (is_busy && is_urgent && may_wait) return plan.QueueRepair(group, best.disk->id);

@@ -280,6 +280,28 @@ TEST(PlanMoves, FullServersTakeNothing) {
   EXPECT_TRUE(world.Plan().empty());
 }
 
+TEST(PlanMoves, RepairsStopAtThePlacementLimitBeforeTheDisksReportIt) {
+  constexpr uint64_t kGroupBytes = uint64_t{100} << 20;
+  MovingWorld world(4, 3);
+  world.Settle();
+  for (auto& [id, group] : world.groups()) world.sizes()[id] = {1, kGroupBytes};
+  const auto bytes_of = [&](uint32_t disk) {
+    return static_cast<uint64_t>(world.Memberships(disk)) * kGroupBytes;
+  };
+  const uint64_t capacity = bytes_of(1) * 100 / 80;
+  for (uint32_t disk = 1; disk <= 4; ++disk) {
+    world.server(disk).total_bytes = capacity;
+    world.server(disk).stored_bytes = bytes_of(disk);
+    world.server(disk).available_bytes = capacity - bytes_of(disk);
+  }
+  world.Lose(4);
+  world.Settle();
+  for (uint32_t disk = 1; disk <= 3; ++disk) {
+    EXPECT_GE(bytes_of(disk), capacity * 9 / 10);
+    EXPECT_LE(bytes_of(disk), capacity * 9 / 10 + kGroupBytes);
+  }
+}
+
 TEST(PlanMoves, AReturningServerIsCaughtUpOrReleasedAndBalanceComesBack) {
   MovingWorld world(5, 3);
   world.Settle();
