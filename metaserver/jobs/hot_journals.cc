@@ -91,14 +91,21 @@ Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
   }
   if (step.kind() != v1::TreeJobCommand::PUBLISH) return databases;
   ASSIGN_OR_RETURN(const v1::TreeJobRecord job, LoadTreeJob(view, step.id()));
-  if (job.has_replacement()) return databases;
-  ASSIGN_OR_RETURN(databases, FindLockedDatabases(view, LiveTargetOf(view, job.order())));
+  if (job.replacement().phase() == v1::Replacement::DISCARDING) return databases;
+  if (!job.has_replacement()) {
+    ASSIGN_OR_RETURN(databases, FindLockedDatabases(view, LiveTargetOf(view, job.order())));
+  }
   const std::string prefix = LinkedCopyPrefix(job.id());
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
     const InodeId inode(schema::KeyNumber(key.substr(prefix.size())));
     if (!IsInSnapshot(inode)) databases.push_back(inode);
     return !IsInSnapshot(inode);
   }));
+  // A later step may have lost the hold of the first, and so looks at those that have yet to move.
+  const InodeId aside(job.replacement().aside());
+  std::erase_if(databases, [&](InodeId file) {
+    return aside != InodeId() && LiesInTree(view, file, aside).value_or(true);
+  });
   return databases;
 }
 

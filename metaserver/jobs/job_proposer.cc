@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <set>
+#include <string>
 
 #include "common/printable.h"
 #include "metaserver/jobs/hot_journals.h"
@@ -38,6 +39,10 @@ Status CheckTrashCanKeep(const ClusterSpace& cluster, ReplicatedState& state) {
   return {ErrorCode::kNoSpace,
           "a quota has no space for the present files, and the disks are too full to keep them in "
           "the trash: free some space, or remove those files first"};
+}
+
+bool HasBegunExchange(const ReadView& view, uint64_t job) {
+  return job != 0 && LoadTreeJob(view, job).value_or(v1::TreeJobRecord()).has_replacement();
 }
 
 }  // namespace
@@ -160,6 +165,9 @@ void JobProposer::TryAgain(const AttemptPtr& attempt) {
     attempt->hold.reset();
     return parts_.loop.RunAfter(kClosePoll, [this, attempt] { BeginRecalls(attempt); });
   }
+  // An exchange that has begun is tried again, because a failure would leave it half done.
+  if (!status.ok() && HasBegunExchange(*parts_.state.View(), attempt->job))
+    return attempt->Abort({ErrorCode::kBusy, std::string(status.message())});
   const Result<TriedStep> tried = TryTreeJobStep(attempt->command, parts_.state);
   if (!tried) status = tried.error();
   if (status.ok() && tried->begins_discard) status = CheckTrashCanKeep(parts_.space, parts_.state);

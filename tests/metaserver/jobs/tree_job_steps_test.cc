@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "metaserver/jobs/hot_journals.h"
 #include "metaserver/jobs/inode_copier.h"
 #include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/tree_job_info.h"
@@ -340,6 +341,29 @@ TEST_F(TreeJobTest, TheTimeLeftFollowsThePaceSoFar) {
   const v1::TreeJobInfo info = DescribeTreeJob(Job(), now);
   EXPECT_EQ(fmt::format("{} {} {}", info.done_inodes(), info.total_inodes(), info.seconds_left()),
             "3 9 60");
+}
+
+TEST_F(TreeJobTest, EveryStepOfALargeExchangeNamesTheDatabasesThatHaveYetToMove) {
+  for (size_t i = 0; i <= kMostEntriesReplaced; ++i) fs_.MakeFile(fmt::format("/s/{}", i));
+  fs_.MakeFile("/s/a/state.db");
+  fs_.Commit("/s/a/state.db", 8192, {{0, 1}}, 0);
+  Take(fs_.Resolve("/s/a"));  // It keeps its inode, so its entries move after those of the top.
+  const InodeId database = fs_.Resolve("/s/a/state.db");
+  order_.set_replaces(true);
+  order_.set_is_in_place(true);
+  step_size_ = kMostEntriesReplaced;
+  ASSERT_EQ(Start(RootOf(Take(fs_.Resolve("/s"))), "/s", ""), Code::kOk);
+  JobStep publish;
+  publish.set_kind(JobStep::PUBLISH);
+  publish.set_id(id_);
+  publish.set_is_in_place(true);
+  const auto named = [&] { return ValueOf(FindEndangeredDatabases(*fs_.store().View(), publish)); };
+  while (!Job().has_replacement() && !IsDecided(Job())) Advance();
+  ASSERT_EQ(fs_.Resolve("/s/a/state.db"), database);
+  EXPECT_THAT(named(), ElementsAre(database));
+  while (!IsDecided(Job())) Advance();
+  EXPECT_THAT(named(), ElementsAre());
+  EXPECT_EQ(Finish(), Code::kOk);
 }
 
 }  // namespace
