@@ -1,6 +1,7 @@
 #include "metaserver/jobs/directory_settings.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "common/printable.h"
@@ -10,6 +11,7 @@
 #include "metaserver/quotas/standing.h"
 #include "metaserver/snapshots/past_view.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "namespace/rows/find_inode.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -160,6 +162,26 @@ Status SucceedRemoved(const v1::InodeRecord& restored, InodeId directory, const 
   RETURN_IF_ERROR(SucceedRestored(txn, restored, live));
   txn.StoreInode(live);
   txn.EndChange(now);
+  return OkStatus();
+}
+
+Status RebindRemovedExports(MetadataTransaction& txn) {
+  if (txn.state().export_count() == 0) return OkStatus();
+  std::vector<v1::Export> removed;
+  const auto add = [&](std::string_view, v1::Export rule) {
+    if (!LoadDirectory(txn, InodeId(rule.inode()))) removed.push_back(std::move(rule));
+    return true;
+  };
+  RETURN_IF_ERROR(ScanRows<v1::Export>(txn, schema::kExportPrefix, schema::kExportPrefix, add));
+  for (v1::Export& rule : removed) {
+    const InodeId id = FindInode(txn, InodeId(), rule.path()).value_or(InodeId());
+    const Result<v1::InodeRecord> directory = LoadDirectory(txn, id);
+    if (!directory || std::ranges::count(directory->former_inodes(), rule.inode()) == 0) continue;
+    rule.set_inode(id.value);
+    rule.set_serial(txn.state().last_export_serial() + 1);
+    txn.mutable_state().set_last_export_serial(rule.serial());
+    txn.Put(schema::ExportKey(rule.name()), rule);
+  }
   return OkStatus();
 }
 

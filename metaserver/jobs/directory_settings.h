@@ -35,6 +35,9 @@ Status SucceedRestored(const ReadView& view, const v1::InodeRecord& restored,
 Status SucceedRemoved(const v1::InodeRecord& restored, InodeId directory, const v1::Time& now,
                       MetadataTransaction& txn);
 
+// Binds each export whose directory was removed to the restored one, if that has the export's path.
+Status RebindRemovedExports(MetadataTransaction& txn);
+
 // Fails if a directory below `top` was renamed since the order's snapshot, and has settings that
 // cannot be copied. They would stay with an empty directory.
 Status CheckNoSettingsStranded(const ReadView& view, InodeId top, const v1::TreeJobOrder& order);

@@ -7,6 +7,7 @@
 
 #include "common/printable.h"
 #include "metaserver/books/bookkeeper.h"
+#include "metaserver/jobs/directory_settings.h"
 #include "metaserver/jobs/hidden_tree.h"
 #include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/lost_data_check.h"
@@ -186,6 +187,7 @@ Status PublishTreeJob(const v1::Command& command, TreeJob& job, MetadataTransact
     RETURN_IF_ERROR(PlaceResult(top, command.time(), job, txn));
     if (job.top() != 0) return OkStatus();
   }
+  if (job.order().relinks()) RETURN_IF_ERROR(RebindRemovedExports(txn));
   job.set_total_inodes(job.done_inodes());
   job.set_state(TreeJob::CLEANING);
   *job.mutable_ended() = command.time();

@@ -470,8 +470,25 @@ def a_reader_is_no_writer_and_lost_writes_are_reported():
         assert_fails(cairn("trash", "restore", file.name), 7, "incomplete")
 
 
+def an_export_comes_back_with_its_directory_and_with_no_other():
+    with hand_made_cluster(metaservers=1) as c:
+        top = make(c.mount / "srv", "web/page")
+        c.cairn("export", "set", "tenant", "--path", "/srv/web")
+        snapshot("create", c.mount, "good")
+        run("rm", "-r", top)
+        snapshot("restore", top, "good")
+        assert "removed" not in c.cairn("export", "ls").stdout
+        run("rm", "-r", top)
+        trash("restore", top)
+        assert names(export_test.mount(c, "tenant", "/srv/web")) == ["page"]
+        shell("rm -r web; mkdir web; touch web/secret; rm -r web", top)
+        trash("restore", top / "web")
+        assert "removed" in c.cairn("export", "ls").stdout
+
+
 if __name__ == "__main__":
-    main(settings_and_open_directories_stay, only_the_result_counts_for_quotas,
+    main(an_export_comes_back_with_its_directory_and_with_no_other,
+         settings_and_open_directories_stay, only_the_result_counts_for_quotas,
          hard_links_quotas_and_queues_come_back, a_directory_of_many_entries_is_replaced_in_parts,
          what_cannot_be_removed_frees_no_quota, an_open_database_never_meets_a_restored_journal,
          renames_and_full_disks_cause_no_false_success,
