@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "metaserver/map/cluster_shape.h"
+#include "metaserver/placement/explain_wait.h"
 #include "metaserver/placement/failure_domains.h"
 #include "metaserver/placement/group_row.h"
 #include "namespace/pools.h"
@@ -56,6 +58,20 @@ bool MayBeOneReboot(const std::vector<PlacementTarget>& absent) {
   });
 }
 
+// A member that only catches up needs no further space, and with too few disks none would help.
+bool NeedsRepairs(const ClusterShape& shape, size_t usable_disks) {
+  const auto stays = [&](const v1::Member& member) {
+    const PlacementTarget* disk = shape.targets.Find(ServerId(member.server()));
+    return disk != nullptr && disk->view.presence != ServerView::Presence::kGone && !disk->draining;
+  };
+  return std::ranges::any_of(*shape.groups, [&](const auto& each) {
+    const GroupCopies copies = CountCopies(shape, each.second);
+    const size_t possible = std::min<size_t>(copies.wanted, usable_disks);
+    return copies.serving > 0 &&
+           std::cmp_less(std::ranges::count_if(each.second.members(), stays), possible);
+  });
+}
+
 // With `wanted_bytes`, the space that moves between the disks would regain counts as free.
 SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSnapshot& map,
                          const ServerRegistry& registry, std::optional<double> wanted_bytes) {
@@ -81,9 +97,11 @@ SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSna
   const double urgent = of_fullest * static_cast<double>(disks.size());
   const double bytes =
       std::max(BytesToFree(free_bytes, kPercentForRepairs, whole) * copies, urgent);
-  return {static_cast<uint64_t>(std::min(bytes, 1.8e19)),
-          static_cast<uint64_t>(std::min(urgent, 1.8e19)),
-          bytes > 0 || BytesToFree(free_bytes, kPercentOfLowSpace, whole) > 0};
+  return {.excess_bytes = static_cast<uint64_t>(std::min(bytes, 1.8e19)),
+          .urgent_bytes = static_cast<uint64_t>(std::min(urgent, 1.8e19)),
+          .is_low = bytes > 0 || BytesToFree(free_bytes, kPercentOfLowSpace, whole) > 0,
+          .capacity_bytes = whole * copies,
+          .free_bytes = free_bytes * copies};
 }
 
 }  // namespace
@@ -102,7 +120,8 @@ SpaceShortage FindShortage(const MapSnapshot& map, const ServerRegistry& registr
   const SpaceShortage now = ShortageOf(disks, map, registry, std::nullopt);
   if (now.excess_bytes == 0) return now;
 
-  const GroupSizes sizes = LookAtShape(map, registry, WallTime()).sizes;
+  const ClusterShape shape = LookAtShape(map, registry, WallTime());
+  const GroupSizes& sizes = shape.sizes;
   for (PlacementTarget& disk : disks) {
     const uint64_t stale = StaleBytesOf(disk, map, sizes);
     disk.stored_bytes = disk.stored_bytes.value_or(0) - stale;
@@ -110,6 +129,7 @@ SpaceShortage FindShortage(const MapSnapshot& map, const ServerRegistry& registr
   }
   SpaceShortage lasting = ShortageOf(disks, map, registry, WantedBytes(map, sizes));
   lasting.transient_bytes = now.urgent_bytes - std::min(now.urgent_bytes, lasting.urgent_bytes);
+  lasting.is_degraded = NeedsRepairs(shape, disks.size());
   if (MayBeOneReboot(absent)) lasting.excess_bytes = lasting.urgent_bytes;
   return lasting;
 }

@@ -39,9 +39,25 @@ TrashPurger::TrashPurger(Parts parts)
   parts_.state.Subscribe([this](const auto& applied) { forecast_.Follow(applied); });
 }
 
-SpaceShortage TrashPurger::MeasureShortage() {
+void TrashPurger::ApplyThreshold(uint64_t trash_bytes, SpaceShortage& shortage) {
+  const double capacity = shortage.capacity_bytes;
+  if (capacity <= 0) {
+    threshold_ = {};
+    return;
+  }
+  const BootTime now = parts_.clock.Now();
+  threshold_.AddSample(now, shortage.free_bytes / capacity,
+                       static_cast<double>(trash_bytes) / capacity);
+  const double required = threshold_.RequiredFree(now, shortage.is_degraded) * capacity;
+  const double missing =
+      std::clamp(required - shortage.free_bytes, 0.0, static_cast<double>(shortage.excess_bytes));
+  shortage.excess_bytes = std::max(shortage.urgent_bytes, static_cast<uint64_t>(missing));
+}
+
+SpaceShortage TrashPurger::MeasureShortage(const v1::TrashBooks& trash) {
   SpaceShortage shortage = parts_.state.Serves() ? parts_.shortage() : SpaceShortage();
   absl::MutexLock lock(&mu_);
+  ApplyThreshold(trash.sums().disk_bytes() + forecast_.released_bytes(), shortage);
   const BootTime now = parts_.clock.Now();
   if (shortage.transient_bytes == 0) {
     transient_since_.reset();
@@ -66,7 +82,7 @@ void TrashPurger::Tick() {
   if (!state) return;
   is_fair_ = parts_.shares != nullptr && state->cluster_version() >= kRetainedSpaceClusterVersion;
   const v1::TrashBooks& trash = state->books().trash();
-  const SpaceShortage shortage = MeasureShortage();
+  const SpaceShortage shortage = MeasureShortage(trash);
   forecast_.Tick(*view, trash,
                  {.can_purge = CanFreeChunks(trash),
                   .disks_free_space = shortage.transient_bytes > 0,
@@ -90,7 +106,7 @@ std::string TrashPurger::FindTrouble() {
     return "the leader's disk is nearly full, so entries are purged early if that lasts";
   }
   const SpaceShortage shortage = parts_.shortage();
-  if (shortage.excess_bytes > 0) return "disk space is low, so removed files are purged at once";
+  if (shortage.excess_bytes > 0) return "disk space is low, so removed files may be purged early";
   absl::MutexLock lock(&mu_);
   if (last_metadata_purge_ &&
       parts_.clock.Now() - *last_metadata_purge_ <= kEarlyPurgeIsReportedFor) {

@@ -10,6 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/trash/purge_threshold.h"
 #include "metaserver/trash/space_forecast.h"
 #include "metaserver/trash/trash_shares.h"
 
@@ -20,6 +21,10 @@ struct SpaceShortage {
   uint64_t urgent_bytes = 0;     // The part of that without which writes fail.
   bool is_low = false;           // There is an excess, or there may soon be one.
   uint64_t transient_bytes = 0;  // Writes need these too, but the disks free them by themselves.
+  // These two count all copies. The capacity is 0 if it is unknown.
+  double capacity_bytes = 0;
+  double free_bytes = 0;
+  bool is_degraded = false;  // Copies are missing, or a disk is being drained.
 };
 
 // It has no thread. Thread-safe, and must outlive the proposals of its state.
@@ -45,7 +50,9 @@ class TrashPurger {
 
  private:
   // A transient shortage that does not end in time becomes an urgent one.
-  SpaceShortage MeasureShortage();
+  SpaceShortage MeasureShortage(const v1::TrashBooks& trash);
+  void ApplyThreshold(uint64_t trash_bytes, SpaceShortage& shortage)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool CanFreeChunks(const v1::TrashBooks& trash) const;
   // Returns nothing if there is nothing to do.
   std::optional<v1::TrashCommand::Purge> Plan(const v1::TrashBooks& trash,
@@ -62,6 +69,7 @@ class TrashPurger {
   std::atomic<bool> is_purging_{false};
   std::atomic<bool> is_fair_{false};  // The shares choose the files.
   absl::Mutex mu_;
+  PurgeThreshold threshold_ ABSL_GUARDED_BY(mu_);
   std::optional<BootTime> transient_since_ ABSL_GUARDED_BY(mu_);
   std::optional<BootTime> last_early_purge_ ABSL_GUARDED_BY(mu_);
   bool was_short_ ABSL_GUARDED_BY(mu_) = false;

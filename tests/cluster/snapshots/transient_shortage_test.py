@@ -7,7 +7,7 @@ import subprocess
 from accounting.books_test import CAIRN, SMALL
 from harness import cluster, main, run, wait_until
 from snapshots.retained_space_test import stored_mib, write_at
-from snapshots.trash_test import MIB, assert_large_files_stay, fill, free_mebibytes, trash
+from snapshots.trash_test import MIB, assert_large_files_stay, fill, free_mebibytes, listed, trash
 from storage.near_full_test import filled_up
 
 THESIS = b"thesis\n" * 100_000
@@ -124,8 +124,25 @@ def a_flow_of_small_removals_does_not_turn_enospc_into_a_timeout():
         assert small, "the write waited until the removals ended"
 
 
+def a_removal_alone_purges_nothing_from_a_nearly_full_cluster():
+    with cluster(**SMALL) as c:
+        c.give_disks(400)
+        capacity = wait_until(lambda: free_mebibytes(c.mount), 20, "df to know the space")
+        fill(c.mount / "ballast", int(capacity * 0.7))
+        fill(c.mount / "work", int(capacity * 0.2))
+        wait_until(lambda: "TRASH_PURGED_EARLY" in c.health_codes(), 20, "health to warn")
+        assert_large_files_stay(c, [])
+        trash("set", c.mount, "--keep", "1d")
+        (c.mount / "work").unlink()
+        fill(c.mount / "little", 2)
+        assert_large_files_stay(c, ["work"])
+        fill(c.mount / "much", int(capacity * 0.06))
+        wait_until(lambda: listed(c.mount) == [], 20, "the trash to be purged for new data")
+
+
 if __name__ == "__main__":
-    main(chunks_deleted_during_an_outage_do_not_displace_the_trash,
+    main(a_removal_alone_purges_nothing_from_a_nearly_full_cluster,
+         chunks_deleted_during_an_outage_do_not_displace_the_trash,
          the_repairs_during_a_reboot_do_not_displace_the_trash,
          a_leader_with_a_full_disk_lets_another_member_lead,
          a_database_is_readable_while_the_metaservers_disk_is_full,
