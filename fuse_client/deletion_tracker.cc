@@ -153,4 +153,10 @@ v1::Deletion DeletionTracker::OnUnlink(uint32_t thread, InodeId directory, std::
   return deletion;
 }
 
+v1::Deletion DeletionTracker::OnRename(uint32_t thread, InodeId directory, std::string_view name) {
+  v1::Deletion deletion = DeletionOf(thread);
+  deletion.set_is_move(!IsOwnUnlistedFile(thread, directory, name));
+  return deletion;
+}
+
 }  // namespace cairn::fuse

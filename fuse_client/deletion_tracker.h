@@ -37,6 +37,8 @@ class DeletionTracker {
   // inode, and is called only for the name of a journal.
   v1::Deletion OnUnlink(uint32_t thread, InodeId directory, std::string_view name,
                         absl::FunctionRef<InodeId()> look_up);
+  // Also finds out whether the process moves a file, or saves one. It takes the rename's source.
+  v1::Deletion OnRename(uint32_t thread, InodeId directory, std::string_view name);
 
  private:
   static constexpr size_t kSlots = 4096;

@@ -152,7 +152,10 @@ void Rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
   const NodeId moved = nodes.Find(from);
   const NodeId exchanged = exchanges ? nodes.Find(to) : 0;
   Identity who = CallerOf(request);
-  if (flags == 0) who.deletion = DeletionsOf(request).DeletionOf(KernelLink::CallingThread());
+  if (flags == 0) {
+    who.deletion =
+        DeletionsOf(request).OnRename(KernelLink::CallingThread(), InodeOf(parent), name);
+  }
   const Status status = FileSystemOf(request).Rename(who, InodeOf(parent), name,
                                                      InodeOf(new_parent), new_name, flags);
   if (!status.ok()) return ReplyStatus(request, status);

@@ -7,15 +7,13 @@
 #include "cli/files/mount_caller.h"
 #include "cli/files/owner_names.h"
 #include "cli/jobs/job_text.h"
+#include "cli/jobs/job_wait.h"
 #include "cli/verb.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
 
 namespace cairn {
 namespace {
-
-// The cluster keeps fewer jobs than so many pages hold.
-constexpr int kMostJobPages = 64;
 
 struct JobVerbOptions {
   std::string mount;
@@ -32,19 +30,6 @@ Result<MountCaller> OpenMountForJobs(const std::string& named) {
   if (mounts.size() == 1) return MountCaller::OpenDirectory(mounts.front().mount_point);
   return Fail(ErrorCode::kInvalidArgument, "this host has {}: name one with --mount",
               CountText(mounts.size(), "Cairn mount"));
-}
-
-Result<std::vector<v1::TreeJobInfo>> FetchJobs(const MountCaller& mount) {
-  std::vector<v1::TreeJobInfo> jobs;
-  v1::ListTreeJobsRequest request;
-  for (int pages = 0; pages < kMostJobPages; ++pages) {
-    v1::ListTreeJobsResponse page;
-    RETURN_IF_ERROR(mount.Call(v1::FILES_LIST_TREE_JOBS, request, page));
-    jobs.insert(jobs.end(), page.jobs().begin(), page.jobs().end());
-    if (!page.has_more() || jobs.empty()) break;
-    request.set_after(jobs.back().id());
-  }
-  return jobs;
 }
 
 Result<ExitCode> RunJobLs(const JobVerbOptions& options, const Console& console) {

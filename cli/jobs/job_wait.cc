@@ -17,6 +17,9 @@
 namespace cairn {
 namespace {
 
+// The cluster keeps fewer jobs than so many pages hold.
+constexpr int kMostJobPages = 64;
+
 constexpr Duration kFirstJobPoll = std::chrono::milliseconds(10);
 constexpr Duration kLongestJobPoll = std::chrono::milliseconds(250);
 constexpr Duration kQuietStartOfJob = std::chrono::seconds(1);
@@ -111,6 +114,19 @@ Result<ExitCode> RunCloneRequest(const MountCaller& mount, const v1::CloneReques
   if (job.lost_files() == 0) return ExitCode::kOk;
   console.err << fmt::format("cairn: {}: {}\n", Printable(job.target()), LostFilesText(job));
   return ExitCode::kPartial;
+}
+
+Result<std::vector<v1::TreeJobInfo>> FetchJobs(const MountCaller& mount) {
+  std::vector<v1::TreeJobInfo> jobs;
+  v1::ListTreeJobsRequest request;
+  for (int pages = 0; pages < kMostJobPages; ++pages) {
+    v1::ListTreeJobsResponse page;
+    RETURN_IF_ERROR(mount.Call(v1::FILES_LIST_TREE_JOBS, request, page));
+    jobs.insert(jobs.end(), page.jobs().begin(), page.jobs().end());
+    if (!page.has_more() || jobs.empty()) break;
+    request.set_after(jobs.back().id());
+  }
+  return jobs;
 }
 
 Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "cairn/v1/jobs.pb.h"
 #include "cli/files/mount_caller.h"
@@ -23,6 +24,9 @@ std::string ShownPath(const std::string& path);
 // Makes the source and the target, which are as the user has typed them, relative to one directory,
 // and opens that. Returns kCrossDevice if they lie on different mounts.
 Result<MountCaller> OpenAboveBoth(v1::CloneRequest& request);
+
+// Returns the jobs that the caller may see, the oldest first.
+Result<std::vector<v1::TreeJobInfo>> FetchJobs(const MountCaller& mount);
 
 // Waits with a line of progress, updates `job` and prints the result. A job that has failed is
 // returned as its error. Without waiting it still returns only when later changes of the source

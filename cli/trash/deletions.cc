@@ -104,9 +104,10 @@ std::vector<TrashDeletion> GroupDeletions(const std::vector<v1::TrashItem>& item
   }
   std::ranges::sort(sorted, {}, &v1::TrashItem::id);
 
-  std::set<uint64_t> remove_repositories;  // As `git clean` may.
+  std::set<uint64_t> remove_repositories;  // As `git clean` and `git worktree remove` may.
   for (const v1::TrashItem& item : items) {
-    if (item.path().ends_with(".git")) remove_repositories.insert(item.deletion().id());
+    if (item.path().ends_with(".git") || item.path().ends_with("/commondir"))
+      remove_repositories.insert(item.deletion().id());
   }
 
   const std::set<uint64_t> log_indexes = FindIndexesOfClosedLogs(sorted);

@@ -10,6 +10,7 @@
 
 #include "absl/strings/numbers.h"
 #include "cli/files/change_text.h"
+#include "cli/jobs/job_text.h"
 #include "cli/trash/journal_pairs.h"
 #include "cli/trash/trash_text.h"
 #include "cli/trash/undo_run.h"
@@ -127,6 +128,20 @@ Status NothingToRestore(const std::string& path, const TrashTree& tree,
                        tree.is_in_place ? " and whose name is free; see --to PATH" : "");
 }
 
+// The job of an interrupted command goes on, so a repeated command may find nothing left.
+std::string DescribeEarlierRestore(const UndoScope& scope) {
+  v1::RestoreTrashRequest request;
+  const Result<MountCaller> mount = scope.Address("", request);
+  if (!mount || !scope.tree().stat_target("")) return "";
+  const auto jobs = FetchJobs(*mount).value_or(std::vector<v1::TreeJobInfo>());
+  const auto last = std::find_if(jobs.rbegin(), jobs.rend(), [&](const v1::TreeJobInfo& job) {
+    return job.kind() == v1::TreeJobOrder::TRASH_RESTORE && job.target() == request.shown_target();
+  });
+  if (last == jobs.rend() || last->code() != 0) return "";
+  return fmt::format(". An earlier restore of this path, job {}, is {}", last->id(),
+                     JobStateName(*last));
+}
+
 // `find -exec rm` and `xargs rm` are recorded under their own names.
 void MentionLaunchersOfRm(const TrashTree& tree, uint64_t since_ms, UndoChoice& choice) {
   for (const TrashDeletion& deletion : GroupDeletions(tree.items)) {
@@ -149,7 +164,8 @@ Result<PathUndo> PrepareUndo(const std::string& path, const std::optional<std::s
   RETURN_IF_ERROR(undo.scope->target_status());
   const bool is_unclear = undo.choice.chosen.empty() && !undo.choice.others.empty();
   if (is_unclear || !undo.plan.steps.empty() || !undo.plan.missing.empty()) return undo;
-  return Fail(NothingToRestore(path, tree, criteria));
+  const Status nothing = NothingToRestore(path, tree, criteria);
+  return Fail(nothing.code(), "{}{}", nothing.message(), DescribeEarlierRestore(*undo.scope));
 }
 
 // Plans the restore of the journals that were deleted with a file, unless they are planned.
@@ -281,6 +297,32 @@ void DropRepeatedSteps(std::vector<PathUndo>& undos) {
   }
 }
 
+// `git worktree remove`, for example, also deletes a directory of the main repository.
+void PrintPartsElsewhere(const std::vector<PathUndo>& undos, std::ostream& out) {
+  std::set<uint64_t> seen;
+  std::map<uint64_t, uint64_t> inside;  // By deletion.
+  for (const PathUndo& undo : undos) {
+    for (const v1::TrashItem& item : undo.scope->tree().items) {
+      if (item.is_restored() || item.deletion().kind() != v1::Deletion::REMOVED) continue;
+      if (!seen.insert(item.id()).second) continue;
+      inside[item.deletion().id()] += 1 + (item.is_unlisted() ? item.names_inside() : 0);
+    }
+  }
+  std::set<uint64_t> printed;
+  for (const PathUndo& undo : undos) {
+    const auto& sizes = undo.scope->tree().deletion_sizes;
+    for (const TrashDeletion& deletion : FindUndoneDeletions(undo)) {
+      const uint64_t id = deletion.newest().deletion().id();
+      if (deletion.is_temporary || !sizes.contains(id) || sizes.at(id) <= inside[id]) continue;
+      if (printed.size() == kMaxDeletionLines || !printed.insert(id).second) continue;
+      out << fmt::format(
+          "cairn: {0} also removed {1} elsewhere: to undo all of it, restore a directory above "
+          "with --id {0}\n",
+          deletion.name, CountText(sizes.at(id) - inside[id], "entry", "entries"));
+    }
+  }
+}
+
 bool RestoresOneFile(const UndoPlan& plan) {
   if (plan.steps.empty()) return false;
   const v1::TrashItem& first = *plan.steps.front().items.front();
@@ -321,6 +363,7 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
     PrintDeletions(*undo.scope, undo.choice.others, "cairn: not undoing ", console.err);
     RETURN_IF_ERROR(run.Run(*undo.scope, undo.plan, &undo == &undos.back()));
   }
+  PrintPartsElsewhere(undos, console.err);
   return run.Finish();
 }
 

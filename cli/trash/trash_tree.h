@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,7 @@ struct TrashTree {
   // top is the directory before its first wildcard.
   std::vector<v1::TrashItem> items;
   std::vector<v1::TrashGap> gaps;
+  std::map<uint64_t, uint64_t> deletion_sizes;  // As in ListTrashResponse.
   std::set<uint64_t> written;  // Entries whose files a program had open for writing.
   size_t named_depth = 0;      // Number of names in the pattern, or 0.
   std::string top_path;        // Begins as near to the mount point as the caller can list.

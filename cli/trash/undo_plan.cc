@@ -297,7 +297,7 @@ class UndoPlanner {
     // A deleted file was usually saved many times before.
     return criteria_.since_ms || restored.deletion().kind() == v1::Deletion::REPLACED ||
            item.deletion().kind() == v1::Deletion::REMOVED || item.deletion().program() == "mv" ||
-           item.deletion().program() == "ln";
+           item.deletion().program() == "ln" || item.deletion().is_move();
   }
 
   void NoteOtherVersions() {

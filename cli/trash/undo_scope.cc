@@ -110,6 +110,7 @@ Status UndoScope::LoadItems(const MountCaller& mount) {
   const size_t prefix = request.name().empty() ? 0 : request.name().size() + 1;
   const auto add = [&](const v1::ListTrashResponse& page) {
     tree_.supports_filters = page.supports_filters();
+    tree_.deletion_sizes.insert(page.deletion_sizes().begin(), page.deletion_sizes().end());
     for (const v1::TrashItem& item : page.items()) {
       tree_.items.emplace_back(item).mutable_path()->erase(0, prefix);
     }

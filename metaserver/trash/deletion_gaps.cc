@@ -25,17 +25,20 @@ std::optional<v1::TrashedDeletion> FindTrashedDeletion(const ReadView& view,
   return LoadRow<v1::TrashedDeletion>(view, key).value_or(std::nullopt);
 }
 
-void ReferenceDeletion(const std::string& key, MetadataTransaction& txn) {
+void ReferenceDeletion(const std::string& key, DeletionReference kind, MetadataTransaction& txn) {
   v1::TrashedDeletion row = FindTrashedDeletion(txn, key).value_or(v1::TrashedDeletion());
   row.set_references(row.references() + 1);
+  if (kind == DeletionReference::kEntry) row.set_unrestored_entries(row.unrestored_entries() + 1);
   txn.Put(key, row);
 }
 
-void ReleaseDeletion(const std::string& key, MetadataTransaction& txn) {
+void ReleaseDeletion(const std::string& key, DeletionReference kind, MetadataTransaction& txn) {
   std::optional<v1::TrashedDeletion> row = FindTrashedDeletion(txn, key);
   if (!row) return;
   if (row->references() <= 1) return txn.Erase(key);
   row->set_references(row->references() - 1);
+  if (kind == DeletionReference::kEntry && row->unrestored_entries() > 0)
+    row->set_unrestored_entries(row->unrestored_entries() - 1);
   txn.Put(key, *row);
 }
 

@@ -19,8 +19,10 @@ std::string TrashedDeletionKey(const v1::TrashEntry& entry);
 std::optional<v1::TrashedDeletion> FindTrashedDeletion(const ReadView& view,
                                                        const std::string& key);
 
-void ReferenceDeletion(const std::string& key, MetadataTransaction& txn);
-void ReleaseDeletion(const std::string& key, MetadataTransaction& txn);
+// A placeholder is a hold, or the entry of a restored directory.
+enum class DeletionReference { kEntry, kPlaceholder };
+void ReferenceDeletion(const std::string& key, DeletionReference kind, MetadataTransaction& txn);
+void ReleaseDeletion(const std::string& key, DeletionReference kind, MetadataTransaction& txn);
 
 // Counts a name of the directory as missing. Does nothing if its deletion has no row.
 void AddDeletionGap(InodeId directory, const v1::TrashEntry& entry, DeletionGap::Cause cause,

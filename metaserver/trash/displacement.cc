@@ -13,7 +13,7 @@ namespace cairn {
 namespace {
 
 // They share one row, which every further entry rewrites.
-constexpr int kMaxEntriesReplacedByMv = 1000;
+constexpr int kMaxEntriesReplacedByMove = 1000;
 
 // Names and bytes, so any tree outweighs any file.
 using EntryWeight = std::pair<uint64_t, uint64_t>;
@@ -29,17 +29,18 @@ EntryWeight WeightOfEntry(const v1::TrashEntry& entry, const ReadView& view) {
 }
 
 // If DIR does not exist, a loop of `mv FILE DIR` replaces files that are not versions of each
-// other. No program is recorded before cluster version 4.
-bool IsReplacedByMv(const v1::TrashEntry& entry) {
-  return entry.deletion().program() == "mv" && !S_ISDIR(entry.mode());
+// other. From another file system, mv unlinks the target and renames nothing.
+bool IsReplacedByMove(const v1::TrashEntry& entry) {
+  const v1::Deletion& deletion = entry.deletion();
+  return (deletion.is_move() || deletion.program() == "mv") && !S_ISDIR(entry.mode());
 }
 
 }  // namespace
 
 bool HasSpaceForEntry(const v1::TrashedName& name, const v1::TrashEntry& added) {
-  const bool is_by_mv = IsReplacedByMv(added);
-  return std::ranges::count(name.entries(), is_by_mv, IsReplacedByMv) <
-         (is_by_mv ? kMaxEntriesReplacedByMv : kMostTrashEntriesOfName);
+  const bool is_by_move = IsReplacedByMove(added);
+  return std::ranges::count(name.entries(), is_by_move, IsReplacedByMove) <
+         (is_by_move ? kMaxEntriesReplacedByMove : kMostTrashEntriesOfName);
 }
 
 // A job that keeps saving or recreating a name must not displace what a user has deleted.
@@ -51,7 +52,7 @@ int ChooseDisplacedEntry(const v1::TrashedName& name, const v1::TrashEntry& adde
   EntryWeight largest;
   std::vector<std::pair<bool, int>> candidates;  // Whether it has contents, and its index.
   for (int i = 0; i < name.entries_size(); ++i) {
-    if (IsReplacedByMv(name.entries(i)) != IsReplacedByMv(added)) continue;
+    if (IsReplacedByMove(name.entries(i)) != IsReplacedByMove(added)) continue;
     const EntryWeight weight = WeightOfEntry(name.entries(i), txn);
     candidates.emplace_back(weight != EntryWeight(), i);
     if (!IsRemoval(name.entries(i))) continue;

@@ -6,7 +6,7 @@
 
 namespace cairn {
 
-// The entries that `mv` has made and all others have separate limits.
+// The entries of files that a move has replaced and all others have separate limits.
 bool HasSpaceForEntry(const v1::TrashedName& name, const v1::TrashEntry& added);
 
 // Returns the index of the entry that `added` displaces.

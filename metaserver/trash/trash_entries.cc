@@ -57,7 +57,9 @@ void DropEntryOfInode(InodeId inode, MetadataTransaction& txn) {
 void ReleaseTrashEntry(const v1::TrashEntry& entry, MetadataTransaction& txn) {
   v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
   sums.set_entries(sums.entries() - 1);
-  if (IsRemoval(entry)) ReleaseDeletion(TrashedDeletionKey(entry), txn);
+  const auto kind =
+      entry.is_restored() ? DeletionReference::kPlaceholder : DeletionReference::kEntry;
+  if (IsRemoval(entry)) ReleaseDeletion(TrashedDeletionKey(entry), kind, txn);
   std::string key = TrashQueueKey(entry);
   const auto queued = LoadRow<v1::QueuedTrash>(txn, key).value_or(std::nullopt);
   EraseQueuedTrash(entry.is_large(), std::move(key), txn);
@@ -187,7 +189,8 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
   entry.set_id(QueueTrash(entry.is_large(), entry.due_ms(), queued, txn));
   v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
   sums.set_entries(sums.entries() + 1);
-  if (IsRemoval(entry)) ReferenceDeletion(TrashedDeletionKey(entry), txn);
+  if (IsRemoval(entry))
+    ReferenceDeletion(TrashedDeletionKey(entry), DeletionReference::kEntry, txn);
 
   std::string directory_key = TrashedDirectoryKey(parent);
   RefreshDirectory(directory_key, txn, cache);
@@ -226,7 +229,7 @@ void RecordUnkeptRemoval(InodeId directory, std::string_view name, const v1::Tra
     v1::QueuedTrash hold;
     hold.set_held_deletion(key);
     QueueTrash(/*is_large=*/false, entry.due_ms() + kDeletionHoldMs, hold, txn);
-    ReferenceDeletion(key, txn);
+    ReferenceDeletion(key, DeletionReference::kPlaceholder, txn);
   }
   AddDeletionGap(directory, entry, DeletionGap::TRASH_OFF, txn);
 }
@@ -263,6 +266,10 @@ void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id, Entry
     return EraseTrashEntry(directory, name, id, fate, txn);
   }
   if (fate == EntryFate::kDiscarded || !RecordsDeletions(txn.state())) return;
+  if (IsRemoval(*entry) && !entry->is_restored()) {
+    ReferenceDeletion(TrashedDeletionKey(*entry), DeletionReference::kPlaceholder, txn);
+    ReleaseDeletion(TrashedDeletionKey(*entry), DeletionReference::kEntry, txn);
+  }
   entry->set_is_restored(true);
   txn.Put(TrashedNameKey(directory, name), row);
 }

@@ -24,6 +24,7 @@ void RecordDeletion(const v1::Deletion& deletion, v1::TrashEntry& entry) {
   recorded.set_id(deletion.id());
   recorded.set_program(deletion.program().substr(0, kMaxProgramNameBytes));
   recorded.set_kind(deletion.kind());
+  recorded.set_is_move(deletion.is_move());
 }
 
 }  // namespace

@@ -281,6 +281,8 @@ void TrashReader::AddGapsOfDeletion(const Scope& scope, const v1::TrashEntry& en
   const auto deletion = is_new ? FindTrashedDeletion(view_, *key) : std::nullopt;
   if (!deletion) return;
   const bool sees_all = IsRoot(caller_) || caller_.uid() == entry.remover();
+  if (sees_all)
+    (*scope.gaps->mutable_deletion_sizes())[entry.deletion().id()] = deletion->unrestored_entries();
   for (const v1::TrashedDeletion::Gap& stored : deletion->gaps()) {
     const Place* place = FindPlace(InodeId(stored.directory()));
     if (place == nullptr ? stored.directory() != 0 : place->is_hidden && !sees_all) continue;

@@ -85,7 +85,7 @@ class TrashPurge {
         return false;
       }
     } else if (!row.queued.held_deletion().empty()) {
-      ReleaseDeletion(row.queued.held_deletion(), txn_);
+      ReleaseDeletion(row.queued.held_deletion(), DeletionReference::kPlaceholder, txn_);
     } else if (RecordsDeletions(txn_.state()) && !MustErase(row)) {
       PurgeFileOfEntry(directory, row.queued.name(), row.id, txn_);
     } else {

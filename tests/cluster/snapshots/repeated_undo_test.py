@@ -1,6 +1,7 @@
 """Restores that follow other restores, or paths that were removed more than once."""
 
 import json
+import shutil
 
 from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from harness import cluster, main, run, wait_until
@@ -307,8 +308,38 @@ def a_snapshot_restore_explains_changed_links_modes_and_owners():
             assert expected in as_user(USER, f"cairn snapshot restore {top}/v1 one").stderr
 
 
+def files_that_a_program_has_moved_onto_one_name_are_all_kept():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", *map(str, range(40)))
+        for path in list(top.iterdir()):
+            shutil.move(path, top / "photos")
+        assert listed(top) == ["photos"] * 39
+
+
+def a_restore_says_that_the_deletion_has_parts_elsewhere():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "main/file", "a/old", "a/file", "b/file")
+        shell("""git init -q; git add file
+                 git -c user.name=user -c user.email=user@example.org commit -qm one
+                 git worktree add -q ../side; git worktree remove ../side""", top / "main")
+        told = trash("restore", top / "side").stderr
+        assert "elsewhere" in told, told
+        assert "elsewhere" not in trash("restore", top, "--id", told.split()[-1]).stderr
+        assert shell("git status --short", top / "side") == ""
+
+        shell("rm a/old; rm -r a b", top)
+        assert "elsewhere" not in trash("restore", top / "a", top / "b", "--dry-run").stderr
+        assert "2 entries elsewhere" in trash("restore", top / "a").stderr
+        await_listing(top / "a", ["old"])
+        assert trash("restore", top / "b").stderr == ""
+        await_listing(top / "b", [])
+        assert "is done" in cairn("trash", "restore", top / "b").stderr
+
+
 if __name__ == "__main__":
-    main(a_restored_directory_leaves_the_trash_and_its_older_entries_stay,
+    main(files_that_a_program_has_moved_onto_one_name_are_all_kept,
+         a_restore_says_that_the_deletion_has_parts_elsewhere,
+         a_restored_directory_leaves_the_trash_and_its_older_entries_stay,
          one_file_of_a_removed_tree_brings_its_directories, an_older_version_needs_its_id,
          the_rest_of_a_tree_can_follow_or_be_emptied, what_went_elsewhere_or_separately_is_reported,
          a_hard_link_is_restored_only_once, commands_work_in_a_removed_working_directory,
