@@ -356,7 +356,10 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
   WriteKind kind{.append = append,
                  .clear_set_id = uid != 0,
                  .writeback = writeback,
-                 .may_continue = append && MayBeFirstPart(offset, data.size())};
+                 .may_continue = append && MayBeFirstPart(offset, data.size()),
+                 .is_awaited = !writeback && mount_.near_full.Now()};
+  // Another thread may take the handle's error.
+  WriteErrors::Cursor own_errors = kind.is_awaited ? writer.ErrorCursorForNewHandle() : 0;
   if (append) writer.BeginAppend();
   const absl::Cleanup end_append = [&] {
     if (append) writer.EndAppend();
@@ -380,11 +383,14 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
   }
   // Nobody may run the changed program with its owner's rights, not even for a second.
   if (uid != 0 && writer.HasSetId()) RETURN_IF_ERROR(writer.Flush());
-  if ((flags & O_SYNC) == O_SYNC) return Fsync(handle, SyncScope::kDataAndTimes);
-  if ((flags & O_DSYNC) != 0) return Fsync(handle, SyncScope::kData);
-  // Near a full disk, each write waits for the chunkservers, so that it gets its own ENOSPC.
-  if (writeback || !mount_.near_full.Now()) return OkStatus();
-  return LossOr(handle, writer.AwaitStored(writer.StartFlush()));
+  if ((flags & O_DSYNC) != 0) {
+    const bool with_times = (flags & O_SYNC) == O_SYNC;
+    RETURN_IF_ERROR(Fsync(handle, with_times ? SyncScope::kDataAndTimes : SyncScope::kData));
+  } else if (kind.is_awaited || (!writeback && mount_.near_full.Now())) {
+    // Near a full disk, each write waits for the chunkservers, so that it gets its own ENOSPC.
+    RETURN_IF_ERROR(LossOr(handle, writer.AwaitStored(writer.StartFlush())));
+  }
+  return kind.is_awaited ? writer.TakeError(own_errors) : OkStatus();
 }
 
 Status FileOperations::Flush(FileHandle& handle) {

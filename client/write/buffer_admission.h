@@ -15,6 +15,7 @@ struct WriteKind {
   bool writeback = false;     // The kernel writes back a page that was changed through mmap(2).
   bool may_continue = false;  // The kernel may have split an append here, and sends the rest next.
   bool overwrites = false;    // All its blocks are known to exist, so no quota counts it.
+  bool is_awaited = false;    // The call returns only when the bytes are stored or refused.
 };
 
 // A write needs the write lease or a range of a shared file (rule L15). While the lease is being

@@ -125,6 +125,7 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
     const uint64_t before = buffer.charge();
     buffer.Insert(offset, data, rounds_.AddWrite());
     if (kind.writeback) last_mapped_write_ = rounds_.newest();
+    if (!kind.is_awaited) last_unawaited_write_ = rounds_.newest();
     owner_.OnContentsChanged(offset, offset + data.size());
     first = commits_.OnModified(context_.metadata->session().file_clock().Now(), kind.clear_set_id);
     references_.OnWrite();
@@ -490,11 +491,17 @@ void FileWriter::OnFrameDone(const Segment& frame, const Status& status, const W
 }
 
 void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
-  if (!abandoned()) {
-    LOG_ERROR("buffered data lost inode={} offset={} bytes={} cause=\"{}\"", id(), frame.offset,
-              frame.length, cause);
+  if (cause.code() == ErrorCode::kNoSpace && frame.first_write > last_unawaited_write_) {
+    // The calls that wrote it fail, so nothing that was accepted is lost.
+    context_.kernel->OnWriteFailed(owner_.kernel_pages());
+    errors_.Record(cause);
+  } else {
+    if (!abandoned()) {
+      LOG_ERROR("buffered data lost inode={} offset={} bytes={} cause=\"{}\"", id(), frame.offset,
+                frame.length, cause);
+    }
+    RecordLoss(cause);
   }
-  RecordLoss(cause);
   if (frame.end() > contents_.attributes().size() &&
       intent_.Covers(contents_.ChunkOf(frame.offset))) {
     intent_.Taint();  // The frame may have been stored all the same.

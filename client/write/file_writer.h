@@ -346,6 +346,7 @@ class FileWriter final : public ReadableFile {
   bool must_end_intent_ ABSL_GUARDED_BY(mu_) = false;    // Only readers are left.
   bool must_report_loss_ ABSL_GUARDED_BY(mu_) = false;   // The trash keeps an incomplete file.
   uint64_t last_mapped_write_ ABSL_GUARDED_BY(mu_) = 0;  // As numbered by `rounds_`.
+  uint64_t last_unawaited_write_ ABSL_GUARDED_BY(mu_) = 0;
   bool has_lost_unlinked_ ABSL_GUARDED_BY(mu_) = false;  // That is reported once.
 
   bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;

@@ -432,8 +432,22 @@ def a_schedule_under_a_later_quota_says_that_it_only_prunes():
         assert shorter.returncode == 0 and "takes no snapshots" in shorter.stderr, shorter
 
 
+def an_overwrite_that_gets_enospc_is_not_a_lost_write():
+    with cluster(**SMALL) as c:
+        c.give_disks(200)
+        write_at(c.mount / "image", 0, b"x" * (8 * MIB))
+        run(CAIRN, "snapshot", "create", c.mount, "before")
+        for name in ("all", "image"):
+            run(CAIRN, "sync", c.mount, check=False)  # Reports what the first dd had buffered.
+            full = run("dd", "if=/dev/urandom", f"of={c.mount / name}", "bs=1M", "conv=notrunc",
+                       check=False)
+            assert "No space left" in full.stderr, full
+        run(CAIRN, "sync", c.mount)
+
+
 if __name__ == "__main__":
-    main(removing_snapshots_at_90_percent_needs_bounded_space,
+    main(an_overwrite_that_gets_enospc_is_not_a_lost_write,
+         removing_snapshots_at_90_percent_needs_bounded_space,
          appended_chunks_are_not_copied_and_unseen_blocks_are_freed,
          the_trash_purges_what_frees_space_from_whoever_holds_most,
          a_dead_host_stops_only_the_trees_that_need_it,
