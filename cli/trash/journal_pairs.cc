@@ -80,14 +80,21 @@ bool MayNeedJournal(const std::vector<v1::TrashItem>& items, std::string_view jo
   if (!MayBeDatabase(database) || !S_ISREG(journal.mode()) || journal.size() == 0 ||
       journal_path.ends_with("-shm") || journal.directory() != database.directory())
     return false;
-  if (journal.deletion().kind() == v1::Deletion::TEMPORARY) return false;  // It was applied.
+  // A database has applied the journals that it removes, but it may be a successor of this one.
+  const bool was_applied = journal.deletion().kind() == v1::Deletion::TEMPORARY;
+  const bool was_left_behind =
+      journal.id() > database.id() && journal.has_modify_time() &&
+      journal.deletion().id() != database.deletion().id() &&
+      std::max(ModifiedMs(journal), ModifiedMs(database)) < database.removed_ms();
+  if (was_applied && !was_left_behind) return false;
   const auto modified = [](const v1::TrashItem& item) {
     return std::pair(item.modify_time().seconds(), item.modify_time().nanoseconds());
   };
   // A database copies its write-ahead log into the main file before it removes the log.
   const bool is_unapplied = journal_path.ends_with("wal") && database.has_modify_time() &&
                             modified(journal) > modified(database);
-  return (is_unapplied || IsRemovedByCommand(journal)) &&
+  const bool was_hot = was_left_behind && !journal_path.ends_with("wal");
+  return (is_unapplied || was_hot || IsRemovedByCommand(journal)) &&
          MayBelongTogether(items, journal, database);
 }
 

@@ -209,16 +209,21 @@ Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
 
 // A copy in another place lacks the transactions of a journal that was never deleted.
 void ReportSurvivingJournals(const v1::TrashItem& database, PathUndo& undo) {
-  if (undo.scope->tree().is_in_place || !MayBeDatabase(database) || database.is_taken() ||
+  if (undo.scope->tree().is_in_place || !MayBeDatabase(database) ||
       database.is_in_removed_directory())
     return;
   for (const std::string_view suffix : kJournalSuffixes) {
     const std::string path = undo.scope->SourceOf(database.path()).append(suffix);
     struct stat journal{};
     if (suffix == "-shm" || ::stat(path.c_str(), &journal) != 0 || journal.st_size == 0) continue;
-    undo.plan.missing.try_emplace(
-        database.path(),
-        fmt::format("its last transactions may be in {}: copy that beside it", QuotedPath(path)));
+    std::string text = fmt::format("its last transactions may be in {}: ", QuotedPath(path));
+    text += database.is_taken() ? "save that now, and try it beside a copy of the restored file, "
+                                  "because it may also belong to the present database"
+                                : "copy that beside it";
+    const bool is_newer = journal.st_mtim.tv_sec * 1000 + journal.st_mtim.tv_nsec / 1'000'000 >
+                          static_cast<int64_t>(database.removed_ms());
+    const bool is_unlikely = database.is_taken() && is_newer && !database.is_open();
+    (is_unlikely ? undo.plan.notes : undo.plan.missing).try_emplace(database.path(), text);
   }
 }
 

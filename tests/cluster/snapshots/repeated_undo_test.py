@@ -336,8 +336,23 @@ def a_restore_says_that_the_deletion_has_parts_elsewhere():
         assert "is done" in cairn("trash", "restore", top / "b").stderr
 
 
+def the_journal_that_a_replaced_database_has_left_behind_is_reported():
+    with cluster(**SMALL) as c:
+        for name, then in (("untouched", "true"), ("opened", "sqlite3 db 'SELECT * FROM t'")):
+            top = make(c.mount / name, "a")
+            shell(f"""sqlite3 db 'PRAGMA journal_mode = WAL' 'CREATE TABLE t(x)'; cp db backup
+                      sqlite3 db '.dbconfig no_ckpt_on_close on' 'INSERT INTO t VALUES (1)'
+                      sync .; mv backup db; {then}""", top)
+            assert_fails(cairn("trash", "restore", top / "db", "--to", top / "old"), 7, "db-wal")
+        for mode in ("wal", "delete"):
+            create = f"sqlite3 db 'PRAGMA journal_mode = {mode}' 'CREATE TABLE t(x)'"
+            shell(f"{create}; rm db; {create}", make(c.mount / mode, "a"))
+            trash("restore", c.mount / mode / "db", "--to", c.mount / mode / "old")
+
+
 if __name__ == "__main__":
-    main(files_that_a_program_has_moved_onto_one_name_are_all_kept,
+    main(the_journal_that_a_replaced_database_has_left_behind_is_reported,
+         files_that_a_program_has_moved_onto_one_name_are_all_kept,
          a_restore_says_that_the_deletion_has_parts_elsewhere,
          a_restored_directory_leaves_the_trash_and_its_older_entries_stay,
          one_file_of_a_removed_tree_brings_its_directories, an_older_version_needs_its_id,
