@@ -155,6 +155,7 @@ Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,
         console.out << "What could not be removed is still at that path.\n";
     } else if (!job.kept_name().empty()) {
       console.out << fmt::format("What was there is now {}.\n", Printable(KeptPathOf(job)));
+      console.out << "Programs that have those files open keep using them until they reopen.\n";
     }
     if (!job.kept_name().empty() && job.done_inodes() > kInodesOfSmallTree) {
       console.out << "Shells of other users or hosts may still be in a replaced subdirectory, and "

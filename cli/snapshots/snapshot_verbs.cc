@@ -85,7 +85,7 @@ Result<ExitCode> RunSnapshotRm(const TreeSnapshotOptions& options, const MountCa
     if (options.dry_run) answer["freed_files"] = std::to_string(files);
     PrintJson(answer, console);
   } else if (options.dry_run) {
-    console.out << fmt::format("Removing {} would free {} on each copy, and {}.\n",
+    console.out << fmt::format("Removing {} would free at least {} on each copy, and {}.\n",
                                QuotedPath(request.name()), FormatBytes(bytes),
                                CountText(files, "file"));
     console.out << "That includes what the trash keeps until the space is needed.\n";

@@ -100,7 +100,10 @@ Result<ExitCode> RunTrashLs(TrashOptions options, const Console& console) {
   TrashOptions parent = options;
   parent.directory = path.has_parent_path() ? path.parent_path().string() : ".";
   const Result<ExitCode> of_file = ListTrash(parent, path.filename().string(), console);
-  return of_file ? of_file : of_directory;
+  if (of_file || options.directory.find_first_of("*?[") == std::string::npos)
+    return of_file ? of_file : of_directory;
+  return Fail(ErrorCode::kNotFound, "{}. For a pattern, use 'cairn trash restore --dry-run'",
+              of_directory.error().message());
 }
 
 // `typo/..` must not stand for the whole directory.

@@ -24,8 +24,8 @@ constexpr char kDirectoryDiffers[] =
     "a directory with another owner or a wider mode, group or ACL has the name: change that, or "
     "use --to PATH";
 constexpr char kMeetsForeignJournal[] =
-    "a database could meet a journal that is not its own: use --to PATH, and put them together "
-    "only if you know that they match";
+    "a database could meet a journal that is not its own: use --to with an unrelated name, and "
+    "put them together only if you know that they match";
 constexpr char kDatabaseIsWritten[] =
     "a program is still writing this database: stop it, and repeat the command";
 constexpr char kIsOfEarlierDirectory[] =
