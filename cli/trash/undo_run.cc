@@ -1,5 +1,7 @@
 #include "cli/trash/undo_run.h"
 
+#include <unistd.h>
+
 #include <cerrno>
 #include <set>
 
@@ -43,6 +45,13 @@ Status MakeTargetDirectories(const UndoScope& scope, const std::string& path) {
     return MakeDirectoryLike(scope.SourceOf(path), target);
   if (::mkdir(target.c_str(), S_IRWXU) == 0) return OkStatus();
   return Status::FromErrno(errno, Printable(target));
+}
+
+// A directory that is missing would be restored or created first.
+Status CheckMayCreate(const std::filesystem::path& target) {
+  const std::string directory = target.parent_path().string();
+  if (::access(directory.c_str(), W_OK) == 0 || errno == ENOENT) return OkStatus();
+  return Status::FromErrno(errno, Printable(directory));
 }
 
 void PrintNotes(const UndoScope& scope, const std::map<std::string, std::string>& notes,
@@ -94,6 +103,10 @@ Status UndoRun::Run(const UndoScope& scope, const UndoPlan& plan, bool is_last_p
       return Status::Error(ran.code(), "{}. Further jobs were not started: repeat the command",
                            ran.message());
     }
+    if (ran.code() == ErrorCode::kQuotaExceeded && step.items.size() > 1) {
+      ran = Status::Error(ran.code(), "{}. To restore only some entries of {}, name them",
+                          ran.message(), QuotedPath(source));
+    }
     if (first_failure_.ok()) first_failure_ = ran;
     failed_.insert(source);
     missing_[source] = ran.message();
@@ -110,6 +123,7 @@ Status UndoRun::RunStep(const UndoScope& scope, const UndoStep& step, bool waits
         RestoreRemovedParents(target.parent_path(), first.directory(), is_dry_, console_));
   }
   if (is_dry_) {
+    RETURN_IF_ERROR(CheckMayCreate(ShownPath(scope.TargetOf(first.path()))));
     PrintStep(scope, step);
     NoteWrittenFiles(scope, step);
     return OkStatus();

@@ -15,7 +15,7 @@ constexpr size_t kMostCachedLinks = size_t{1} << 20;
 
 // It may lie in a snapshot that was taken above the export.
 bool IsTopOfExport(const ReadView& view, const v1::Export& rule, InodeId inode) {
-  return LiveInodeOf(inode).value == rule.inode() &&
+  return IsDirectoryOfExport(view, rule, inode) &&
          (!IsInSnapshot(inode) ||
           ExportPrecedesSnapshot(view, rule, SlotOf(inode)).value_or(false));
 }

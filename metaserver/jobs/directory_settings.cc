@@ -178,8 +178,6 @@ Status RebindRemovedExports(MetadataTransaction& txn) {
     const Result<v1::InodeRecord> directory = LoadDirectory(txn, id);
     if (!directory || std::ranges::count(directory->former_inodes(), rule.inode()) == 0) continue;
     rule.set_inode(id.value);
-    rule.set_serial(txn.state().last_export_serial() + 1);
-    txn.mutable_state().set_last_export_serial(rule.serial());
     txn.Put(schema::ExportKey(rule.name()), rule);
   }
   return OkStatus();

@@ -270,12 +270,19 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
                        v1::TreeJobRecord& job, MetadataTransaction& txn) {
   RETURN_IF_ERROR(copier.CheckRights(top.inode));
   ASSIGN_OR_RETURN(v1::InodeRecord copy, copier.Copy(top, txn));
-  txn.AddInode(copy);
+  const bool is_merge =
+      job.order().name().empty() && job.order().has_trash() && job.order().relinks();
+  v1::InodeRecord stored = copy;
+  if (is_merge) {  // Only its entries will appear, so it must not count for its owner's quotas.
+    stored.mutable_attributes()->set_uid(0);
+    stored.mutable_attributes()->set_gid(0);
+  }
+  txn.AddInode(stored);
   EndHiddenChange(now, txn);
   job.set_top(copy.attributes().inode());
   if (!job.order().name().empty()) {
     RestoreSettings(top, InodeId(job.top()), txn);
-  } else if (job.order().has_trash() && job.order().relinks()) {
+  } else if (is_merge) {
     RETURN_IF_ERROR(MergeSettings(top, InodeId(job.order().directory()), txn));
     RETURN_IF_ERROR(SucceedRemoved(copy, InodeId(job.order().directory()), now, txn));
   }

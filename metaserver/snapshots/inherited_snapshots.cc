@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -51,6 +52,17 @@ Result<bool> ExportPrecedesSnapshot(const ReadView& view, const v1::Export& rule
   return snapshot && rule.serial() <= snapshot->last_export_serial();
 }
 
+bool IsDirectoryOfExport(const ReadView& past, const v1::Export& rule, InodeId inode) {
+  const InodeId top(rule.inode());
+  if (LiveInodeOf(inode) == top) return true;
+  if (!IsInSnapshot(inode)) return false;
+  const Result<v1::InodeRecord> live = LoadDirectory(past, top);
+  if (!live || std::ranges::count(live->former_inodes(), LiveInodeOf(inode).value) == 0)
+    return false;
+  const auto snapshot = FindSnapshotOfSlot(past, SlotOf(inode)).value_or(std::nullopt);
+  return snapshot && HadPresentPath(past, *snapshot, inode, top);
+}
+
 // It climbs the directories as they were. Those above the snapshot's top are ancestors today too.
 Result<bool> InheritedView::CouldReach(const v1::SnapshotRow& snapshot, InodeId directory) const {
   const InodeId start = InodeInSlot(snapshot.slot(), directory);
@@ -68,7 +80,7 @@ Result<bool> InheritedView::CouldReach(const v1::SnapshotRow& snapshot, InodeId 
       if (is_above_export) return rule_->serial() <= snapshot.last_export_serial();
       return LiesInTree(past_, InodeId(snapshot.directory()), InodeId(rule_->inode()));
     }
-    is_above_export |= rule_ != nullptr && LiveInodeOf(at).value == rule_->inode();
+    is_above_export |= rule_ != nullptr && IsDirectoryOfExport(past_, *rule_, at);
     at = InodeId(record->parent());
   }
   return false;

@@ -14,6 +14,8 @@ namespace cairn {
 
 // Returns whether the export, as it is now, existed when the snapshot of this slot was taken.
 Result<bool> ExportPrecedesSnapshot(const ReadView& view, const v1::Export& rule, uint32_t slot);
+// In a snapshot, that may be a directory of the same path from which the present one was restored.
+bool IsDirectoryOfExport(const ReadView& past, const v1::Export& rule, InodeId inode);
 
 struct InheritedSnapshot {
   v1::SnapshotRow row;

@@ -76,6 +76,11 @@ Result<std::vector<TrashReader::Directory>> TrashReader::FindDirectories(
   if (path.starts_with('/')) return Fail(ErrorCode::kInvalidArgument, "the path is not relative");
   ASSIGN_OR_RETURN(const v1::InodeRecord base, LoadDirectory(view_, base_));
   std::vector<Directory> found{{base_, base.attributes(), true}};
+  // At the top of a mount, no path leads to these.
+  for (Directory& origin : FindOriginsOf(base_)) {
+    const auto removed = FindTrashedInode(view_, origin.inode);
+    if (removed && removed->inode().name() == base.name()) found.push_back(std::move(origin));
+  }
   for (const std::string_view name : NamesOnPath(path)) {
     RETURN_IF_ERROR(CheckName(name));
     std::vector<Directory> next;
@@ -143,7 +148,8 @@ Result<TrashReader::Directory> TrashReader::FindTops(std::string_view path, bool
 }
 
 // A restore leaves the entries that it does not take in the removed directory.
-void TrashReader::AddOriginsOf(InodeId restored) {
+std::vector<TrashReader::Directory> TrashReader::FindOriginsOf(InodeId restored) const {
+  std::vector<Directory> origins;
   const v1::InodeRecord live = LoadDirectory(view_, restored).value_or(v1::InodeRecord());
   for (const uint64_t former : live.former_inodes()) {
     const auto removed = FindTrashedInode(view_, InodeId(former));
@@ -152,14 +158,16 @@ void TrashReader::AddOriginsOf(InodeId restored) {
     const v1::TrashedName row =
         FindTrashedName(view_, InodeId(removed->inode().parent()), removed->inode().name());
     const auto entry = std::ranges::find(row.entries(), former, &v1::TrashEntry::inode);
-    if (entry != row.entries().end() && entry->is_restored()) places_[InodeId(former)] = Place();
+    if (entry != row.entries().end() && entry->is_restored())
+      origins.push_back({InodeId(former), removed->inode().attributes(), false});
   }
+  return origins;
 }
 
 Result<TrashReader::Scope> TrashReader::FindTreeOrFile(std::string_view path, bool must_exist) {
   const Result<Directory> tree = FindTops(path, /*with_former=*/true);
   if (tree && tree->is_live) {
-    AddOriginsOf(tree->inode);
+    for (const Directory& origin : FindOriginsOf(tree->inode)) places_[origin.inode] = Place();
     return Scope{v1::ListTrashRequest::TREE, ""};
   }
   if (!tree && tree.error().code() != ErrorCode::kNotFound) return Fail(tree.error());

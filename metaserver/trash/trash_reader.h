@@ -67,7 +67,7 @@ class TrashReader {
 
   // Returns the first of the tops.
   Result<Directory> FindTops(std::string_view path, bool with_former);
-  void AddOriginsOf(InodeId restored);
+  std::vector<Directory> FindOriginsOf(InodeId restored) const;
   Result<Scope> FindTreeOrFile(std::string_view path, bool must_exist);
   Status AddDirectories(const Directory& parent, std::string_view name,
                         std::vector<Directory>& found) const;

@@ -12,7 +12,7 @@ from access import export_test
 from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from hand_made import hand_made_cluster
 from harness import cluster, main, run, wait_until
-from snapshots.trash_test import MIB, as_user, assert_equal_trees, describe, fill, trash
+from snapshots.trash_test import MIB, as_user, assert_equal_trees, describe, fill, listed, trash
 from snapshots.undo_test import make, names, shell
 
 
@@ -478,16 +478,36 @@ def an_export_comes_back_with_its_directory_and_with_no_other():
         run("rm", "-r", top)
         snapshot("restore", top, "good")
         assert "removed" not in c.cairn("export", "ls").stdout
-        run("rm", "-r", top)
+        shell("echo old >srv/web/old; rm srv/web/old; rm -r srv", c.mount)
         trash("restore", top)
-        assert names(export_test.mount(c, "tenant", "/srv/web")) == ["page"]
+        wait_until(lambda: "srv/web/old" in listed(c.mount) and listed(c.mount).count("srv") == 1,
+                   20, "the restored entries to leave the trash")
+        tenant = export_test.mount(c, "tenant", "/srv/web")
+        assert names(tenant) == ["page"] and listed(tenant) == ["old"]
+        assert (tenant / ".snapshots/good/page").read_text() == "web/page"
+        trash("restore", tenant / "old")
         shell("rm -r web; mkdir web; touch web/secret; rm -r web", top)
         trash("restore", top / "web")
         assert "removed" in c.cairn("export", "ls").stdout
 
 
+def removed_files_come_back_at_a_full_inode_quota():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        top = make(c.mount / "top", "a", "b")
+        run("chown", "-R", USER, top)
+        c.cairn("quota", "set", "--user", USER, "--inodes", 3)
+        shell("rm a b; chmod 555 .", top)
+        assert as_user(USER, f"cairn trash restore {top} --dry-run").returncode == 4
+        done = as_user(USER, f"chmod 755 {top}; cairn trash restore {top}")
+        assert done.returncode == 0 and names(top) == ["a", "b"], done
+        assert {path.stat().st_uid for path in (top, top / "a")} == {USER}
+        c.cairn("fsck")
+
+
 if __name__ == "__main__":
-    main(an_export_comes_back_with_its_directory_and_with_no_other,
+    main(removed_files_come_back_at_a_full_inode_quota,
+         an_export_comes_back_with_its_directory_and_with_no_other,
          settings_and_open_directories_stay, only_the_result_counts_for_quotas,
          hard_links_quotas_and_queues_come_back, a_directory_of_many_entries_is_replaced_in_parts,
          what_cannot_be_removed_frees_no_quota, an_open_database_never_meets_a_restored_journal,
