@@ -85,6 +85,7 @@ COVERED_BY = {
                      "cli/trash/journal_pairs.cc", "metaserver/trash/recreated_directories.cc"],
                     "tests/cluster/snapshots/undo_test.py"),
     "metaserver/trash/queued_removals.cc": "tests/cluster/snapshots/undo_test.py",
+    "cli/trash/database_job.cc": "tests/cluster/snapshots/repeated_undo_test.py",
     "cli/trash/removed_parents.cc": "tests/cluster/snapshots/repeated_undo_test.py",
     "cli/trash/undo_since.cc": "tests/cli/trash/undo_plan_test.cc",
     "metaserver/trash/displacement.cc": "tests/cluster/snapshots/repeated_undo_test.py",

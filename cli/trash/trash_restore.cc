@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "cli/files/change_text.h"
 #include "cli/jobs/job_text.h"
+#include "cli/trash/database_job.h"
 #include "cli/trash/journal_pairs.h"
 #include "cli/trash/trash_text.h"
 #include "cli/trash/undo_run.h"
@@ -194,12 +195,12 @@ Status AddJournalsOf(const UndoScope& scope, const v1::TrashItem& database,
       }
       continue;
     }
-    if (planned.contains(journal->id())) continue;
     if (scope.IsWritten(database) || (*journals)->IsWritten(*journal)) {
       return Status::Error(ErrorCode::kTextBusy,
                            "a program is still writing the database {}: stop it first",
                            QuotedPath(scope.SourceOf(database.path())));
     }
+    if (planned.contains(journal->id())) continue;
     UndoCriteria criteria;
     criteria.entry = journal->id();
     ASSIGN_OR_RETURN(undos.emplace_back(), PrepareUndo(path, to, criteria));
@@ -302,6 +303,13 @@ void DropRepeatedSteps(std::vector<PathUndo>& undos) {
   }
 }
 
+void JoinJournals(std::vector<PathUndo>& undos) {
+  std::vector<std::pair<const UndoScope*, UndoPlan*>> plans;
+  plans.reserve(undos.size());
+  for (PathUndo& undo : undos) plans.emplace_back(undo.scope.get(), &undo.plan);
+  JoinJournalSteps(plans);
+}
+
 // `git worktree remove`, for example, also deletes a directory of the main repository.
 void PrintPartsElsewhere(const std::vector<PathUndo>& undos, std::ostream& out) {
   std::set<uint64_t> seen;
@@ -359,6 +367,7 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
   RETURN_IF_ERROR(CheckAllAreChosen(criteria.deletions, undos));
   RETURN_IF_ERROR(AddJournals(undos));
   DropRepeatedSteps(undos);
+  if (!options.dry_run) JoinJournals(undos);
   UndoRun run(options.job, options.dry_run, console);
   for (const PathUndo& undo : undos) {
     if (!options.job.json) {

@@ -111,7 +111,7 @@ class UndoPlanner {
     }
     for (UndoStep& step : plan_.steps) {
       RETURN_IF_ERROR(Select(step));
-      std::erase_if(step.items, std::mem_fn(&v1::TrashItem::is_purged));
+      step.purged_files = std::erase_if(step.items, std::mem_fn(&v1::TrashItem::is_purged));
     }
     std::erase_if(plan_.steps, [](const UndoStep& step) { return step.items.empty(); });
     ReportGaps(chosen);

@@ -14,6 +14,8 @@ struct UndoStep {
   std::string path;                 // Of that entry or directory.
   v1::RestoreTrashRequest request;  // Selects exactly the items. The caller adds the paths.
   TrashItems items;                 // What the job must create; parents come first.
+  uint64_t purged_files = 0;        // They would have been among the items.
+  TrashItems journals = {};         // Of a named database. They may belong to other trees.
 };
 
 struct UndoPlan {

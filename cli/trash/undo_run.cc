@@ -8,6 +8,7 @@
 #include "cli/files/change_text.h"
 #include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_text.h"
+#include "cli/trash/database_job.h"
 #include "cli/trash/removed_parents.h"
 #include "cli/trash/trash_text.h"
 #include "common/hash.h"
@@ -69,7 +70,8 @@ void PrintNotes(const UndoScope& scope, const std::map<std::string, std::string>
 // Returns what the job counts if it creates exactly these items.
 uint64_t CountInodes(const UndoStep& step, const TrashItems& items) {
   std::set<uint64_t> inodes;
-  uint64_t others = step.request.is_merge() ? 1 : 0;
+  uint64_t others =
+      step.journals.size() + (step.request.is_merge() || !step.journals.empty() ? 1 : 0);
   for (const v1::TrashItem* item : items) {
     inodes.insert(item->inode());
     if (item->is_unlisted()) others += item->names_inside();
@@ -110,6 +112,12 @@ Status UndoRun::Run(const UndoScope& scope, const UndoPlan& plan, bool is_last_p
     if (first_failure_.ok()) first_failure_ = ran;
     failed_.insert(source);
     missing_[source] = ran.message();
+    if (has_restored_ && !step.request.is_merge() && !DatabaseOfJournal(source).empty()) {
+      missing_[source] += fmt::format(
+          ". Do not open its database until you have restored this journal with --id {} under "
+          "another name, and renamed it to {}",
+          step.items.front()->id(), QuotedPath(scope.TargetOf(step.path)));
+    }
   }
   return OkStatus();
 }
@@ -133,9 +141,10 @@ Status UndoRun::RunStep(const UndoScope& scope, const UndoStep& step, bool waits
     RETURN_IF_ERROR(MakeTargetDirectories(scope, ParentInTrashTree(step.items.front()->path())));
   }
   request.set_nonce(RandomBits());
-  request.set_planned_inodes(CountInodes(step, step.items));
+  request.set_planned_inodes(CountInodes(step, step.items) + step.purged_files);
   request.set_follows_merge(has_merged_);
   ASSIGN_OR_RETURN(const MountCaller mount, scope.Address(step.path, request));
+  if (!step.journals.empty()) RETURN_IF_ERROR(SelectWithJournals(mount, step, request));
   v1::TreeJobInfo job;
   const Status started = mount.Change(v1::FILES_RESTORE_TRASH, request, job);
   if (!started.ok()) return ExplainTrashRefusal(started, request);

@@ -350,8 +350,29 @@ def the_journal_that_a_replaced_database_has_left_behind_is_reported():
             trash("restore", c.mount / mode / "db", "--to", c.mount / mode / "old")
 
 
+def a_named_database_and_its_log_come_back_together_or_not_at_all():
+    with cluster(**SMALL) as c:
+        for number, (removal, name) in enumerate((("db-wal other db", "db"), ("*", "db*"))):
+            top = make(c.mount / str(number), "other")
+            shell(f"""sqlite3 db '.dbconfig no_ckpt_on_close on' 'PRAGMA journal_mode = WAL' \
+                          'CREATE TABLE t AS SELECT randomblob(2000000)'; rm db-shm; sync .
+                      rm {removal}""", top)
+            c.cairn("quota", "set", top, "--bytes", "1M")
+            assert cairn("trash", "restore", top / name).returncode == 1 and names(top) == []
+            c.cairn("quota", "rm", top)
+            trash("restore", top / name)
+            assert names(top) == ["db", "db-wal"]
+        shell("touch more; rm -r ../1", top)
+        trash("restore", top / "db")
+        assert names(top) == ["db", "db-wal"]
+        assert shell("sqlite3 db 'SELECT count(*) FROM t'", top) == "1\n"
+        trash("restore", top / "more")
+        c.cairn("fsck")
+
+
 if __name__ == "__main__":
-    main(the_journal_that_a_replaced_database_has_left_behind_is_reported,
+    main(a_named_database_and_its_log_come_back_together_or_not_at_all,
+         the_journal_that_a_replaced_database_has_left_behind_is_reported,
          files_that_a_program_has_moved_onto_one_name_are_all_kept,
          a_restore_says_that_the_deletion_has_parts_elsewhere,
          a_restored_directory_leaves_the_trash_and_its_older_entries_stay,

@@ -274,6 +274,7 @@ def purged_and_emptied_files_are_reported():
             assert partial.returncode == 7 and len(causes) == 2, partial
             assert "purged early" in causes["large"] and "3 entries" in causes["top"], causes
         assert names(top) == ["small"]
+        assert "incomplete" in cairn("job", "ls", "--mount", c.mount).stdout
         c.cairn("fsck")
 
 
