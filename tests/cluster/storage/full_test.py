@@ -101,6 +101,9 @@ def full_is_told_and_freed_room_is_used_again():
         reader.finish()
         assert_equal(c.mount / "kept", kept)
         assert pids(c) == started, "a server was restarted"
+        wait_until(lambda: c.health_codes() - {"WRITES_LOST"} == {"TRASH_PURGED_EARLY"}, 30,
+                   "health to report only the early purge")
+        c.empty_trash()
         c.wait_healthy(30)
         assert_undamaged(c)
 
