@@ -18,6 +18,7 @@ namespace {
 constexpr double kPercentForRepairs = 15;
 constexpr double kPercentForWrites = 1;
 constexpr double kPercentOfLowSpace = 25;
+constexpr double kPercentAboveNearFull = 6;
 constexpr Duration kRebootTime = std::chrono::minutes(10);
 
 // It asks for one percent more, so that not every write begins another round.
@@ -77,6 +78,7 @@ SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSna
                          const ServerRegistry& registry, std::optional<double> wanted_bytes) {
   std::vector<DiskRoom> rooms;
   std::vector<DiskRoom> free_rooms;
+  std::vector<DiskRoom> margins;
   double of_fullest = 0;
   for (const PlacementTarget& disk : disks) {
     const auto available = static_cast<double>(disk.available_bytes);
@@ -84,6 +86,7 @@ SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSna
     const double room = available + static_cast<double>(disk.stored_bytes.value_or(0));
     rooms.push_back({&disk, std::min(room, static_cast<double>(disk.total_bytes))});
     free_rooms.push_back({&disk, available});
+    margins.push_back({&disk, static_cast<double>(disk.total_bytes) * kPercentAboveNearFull / 100});
     if (registry.HasRoomElsewhere(disk.id)) continue;
     of_fullest = std::max(of_fullest, BytesToFree(available, kPercentForWrites,
                                                   static_cast<double>(disk.total_bytes)));
@@ -101,7 +104,8 @@ SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSna
           .urgent_bytes = static_cast<uint64_t>(std::min(urgent, 1.8e19)),
           .is_low = bytes > 0 || BytesToFree(free_bytes, kPercentOfLowSpace, whole) > 0,
           .capacity_bytes = whole * copies,
-          .free_bytes = free_bytes * copies};
+          .free_bytes = free_bytes * copies,
+          .least_free_bytes = FailureDomains(margins).RoomForFiles(copies) * copies};
 }
 
 }  // namespace

@@ -12,8 +12,6 @@ struct ThresholdRule {
 };
 constexpr ThresholdRule kHealthyRule{std::chrono::hours(1), 0.5};
 constexpr ThresholdRule kDegradedRule{std::chrono::minutes(10), 0.9};
-// Mounts stop buffering writes below 5 %.
-constexpr double kLeastRequiredFree = 0.06;
 
 }  // namespace
 
@@ -29,7 +27,7 @@ double PurgeThreshold::RequiredFree(BootTime now, bool is_degraded) const {
   const auto least = std::ranges::find_if(
       minima_, [&](const Sample& sample) { return now - sample.time <= rule.window; });
   if (least == minima_.end()) return 1;
-  return std::max(least->free_without_trash * rule.share, kLeastRequiredFree);
+  return least->free_without_trash * rule.share;
 }
 
 }  // namespace cairn

@@ -48,7 +48,8 @@ void TrashPurger::ApplyThreshold(uint64_t trash_bytes, SpaceShortage& shortage) 
   const BootTime now = parts_.clock.Now();
   threshold_.AddSample(now, shortage.free_bytes / capacity,
                        static_cast<double>(trash_bytes) / capacity);
-  const double required = threshold_.RequiredFree(now, shortage.is_degraded) * capacity;
+  const double required = std::max(threshold_.RequiredFree(now, shortage.is_degraded) * capacity,
+                                   shortage.least_free_bytes);
   const double missing =
       std::clamp(required - shortage.free_bytes, 0.0, static_cast<double>(shortage.excess_bytes));
   shortage.excess_bytes = std::max(shortage.urgent_bytes, static_cast<uint64_t>(missing));

@@ -21,10 +21,11 @@ struct SpaceShortage {
   uint64_t urgent_bytes = 0;     // The part of that without which writes fail.
   bool is_low = false;           // There is an excess, or there may soon be one.
   uint64_t transient_bytes = 0;  // Writes need these too, but the disks free them by themselves.
-  // These two count all copies. The capacity is 0 if it is unknown.
+  // These three count all copies. The capacity is 0 if it is unknown.
   double capacity_bytes = 0;
   double free_bytes = 0;
-  bool is_degraded = false;  // Copies are missing, or a disk is being drained.
+  double least_free_bytes = 0;  // With less, mounts would soon stop buffering writes.
+  bool is_degraded = false;     // Copies are missing, or a disk is being drained.
 };
 
 // It has no thread. Thread-safe, and must outlive the proposals of its state.

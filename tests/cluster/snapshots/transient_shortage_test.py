@@ -129,14 +129,14 @@ def a_removal_alone_purges_nothing_from_a_nearly_full_cluster():
         c.give_disks(400)
         capacity = wait_until(lambda: free_mebibytes(c.mount), 20, "df to know the space")
         fill(c.mount / "ballast", int(capacity * 0.7))
-        fill(c.mount / "work", int(capacity * 0.2))
+        fill(c.mount / "work", int(capacity * 0.17))
         wait_until(lambda: "TRASH_PURGED_EARLY" in c.health_codes(), 20, "health to warn")
         assert_large_files_stay(c, [])
         trash("set", c.mount, "--keep", "1d")
         (c.mount / "work").unlink()
         fill(c.mount / "little", 2)
         assert_large_files_stay(c, ["work"])
-        fill(c.mount / "much", int(capacity * 0.06))
+        fill(c.mount / "much", int(capacity * 0.07))
         wait_until(lambda: listed(c.mount) == [], 20, "the trash to be purged for new data")
 
 

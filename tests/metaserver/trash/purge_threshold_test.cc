@@ -42,10 +42,5 @@ TEST_F(PurgeThresholdTest, ANewLeaderSparesTheTrashThatItFinds) {
   EXPECT_DOUBLE_EQ(Healthy(), 0.07);
 }
 
-TEST_F(PurgeThresholdTest, AFullClusterGetsSpaceForWritesBack) {
-  SampleAfter(0, 0, 0);
-  EXPECT_DOUBLE_EQ(Healthy(), 0.06);
-}
-
 }  // namespace
 }  // namespace cairn::testing
