@@ -45,7 +45,7 @@ cairn_library(cairn_metadata
           snapshots/task_loop.cc snapshots/writer_pauses.cc
           trash/deletion_gaps.cc trash/displacement.cc trash/recreated_directories.cc trash/trash_selection.cc
           trash/trash_entries.cc trash/trash_handlers.cc trash/queued_removals.cc trash/trash_keeper.cc trash/trash_purger.cc
-          trash/purge_threshold.cc trash/space_forecast.cc
+          trash/lost_journals.cc trash/purge_threshold.cc trash/space_forecast.cc
           trash/trash_reader.cc trash/trash_rows.cc trash/trash_source.cc trash/trash_steps.cc
   DEPS cairn_namespace_operations cairn_raft cairn_rpc cairn_common cairn_proto leveldb::leveldb absl::flat_hash_map absl::flat_hash_set
        absl::synchronization)

@@ -89,6 +89,7 @@ COVERED_BY = {
     "cli/trash/removed_parents.cc": "tests/cluster/snapshots/repeated_undo_test.py",
     "cli/trash/undo_since.cc": "tests/cli/trash/undo_plan_test.cc",
     "metaserver/trash/displacement.cc": "tests/cluster/snapshots/repeated_undo_test.py",
+    "metaserver/trash/lost_journals.cc": "tests/cluster/snapshots/repeated_undo_test.py",
     "metaserver/trash/trash_selection.cc": "tests/metaserver/trash/trash_source_test.cc",
     **dict.fromkeys(["cli/trash/deletions.cc", "cli/trash/undo_choice.cc"],
                     "tests/cli/trash/undo_plan_test.cc"),

@@ -263,6 +263,7 @@ class UndoPlanner {
     if (item.has_lost_writes()) {
       plan_.missing[item.path()] =
           "it comes back incomplete: it was removed before its last writes could be stored";
+      if (MayBeDatabase(item)) plan_.missing[item.path()] += ", or its journal has left the trash";
     }
     if (const uint64_t gone = CountVanished(item); gone > 0) {
       plan_.missing[item.path()] =

@@ -50,11 +50,13 @@ int ChooseDisplacedEntry(const v1::TrashedName& name, const v1::TrashEntry& adde
   int last_removal = -1;
   int largest_removal = -1;
   EntryWeight largest;
-  std::vector<std::pair<bool, int>> candidates;  // Whether it has contents, and its index.
+  // Empty entries go first, then temporary files, and then the lowest index.
+  std::vector<std::pair<int, int>> candidates;
   for (int i = 0; i < name.entries_size(); ++i) {
     if (IsReplacedByMove(name.entries(i)) != IsReplacedByMove(added)) continue;
     const EntryWeight weight = WeightOfEntry(name.entries(i), txn);
-    candidates.emplace_back(weight != EntryWeight(), i);
+    const int rank = name.entries(i).deletion().kind() == v1::Deletion::TEMPORARY ? 1 : 2;
+    candidates.emplace_back(weight == EntryWeight() ? 0 : rank, i);
     if (!IsRemoval(name.entries(i))) continue;
     if (!IsRemoval(added)) last_removal = i;
     if (weight >= largest) largest_removal = i;

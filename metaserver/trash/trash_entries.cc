@@ -10,6 +10,7 @@
 #include "metaserver/transactions/timers.h"
 #include "metaserver/trash/deletion_gaps.h"
 #include "metaserver/trash/displacement.h"
+#include "metaserver/trash/lost_journals.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -207,6 +208,7 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
     const auto dropped = entries.begin() + ChooseDisplacedEntry(name, entry, txn);
     ReleaseTrashEntry(*dropped, txn);
     RecordDiscard(parent, name, *dropped, txn);
+    RecordLostJournal(parent, queued.name(), *dropped, txn);
     entries.erase(dropped);
   }
   *entries.Add() = std::move(entry);
@@ -242,6 +244,7 @@ void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, Entr
   if (entry == entries.end()) return;
   ReleaseTrashEntry(*entry, txn);
   if (fate == EntryFate::kDiscarded) RecordDiscard(directory, row, *entry, txn);
+  if (fate != EntryFate::kRestored) RecordLostJournal(directory, name, *entry, txn);
   if (fate == EntryFate::kRestoredElsewhere && IsRemoval(*entry))
     AddDeletionGap(directory, *entry, DeletionGap::RESTORED_ELSEWHERE, txn);
   const bool loses_newest =

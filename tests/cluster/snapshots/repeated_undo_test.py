@@ -370,8 +370,31 @@ def a_named_database_and_its_log_come_back_together_or_not_at_all():
         c.cairn("fsck")
 
 
+def a_database_keeps_its_log_in_the_trash_or_is_incomplete():
+    with cluster(**SMALL) as c:
+        crash = "sqlite3 db '.dbconfig no_ckpt_on_close on' 'PRAGMA journal_mode = WAL'"
+        for name, before in (("small", "true"), ("large", "sqlite3 db 'CREATE TABLE big(x)'")):
+            top = make(c.mount / name, "a")
+            shell(f"{before}; {crash} 'CREATE TABLE t(x)'; sync .; rm db*", top)
+            wait_until(lambda db=top / "db": not cairn("trash", "restore", db, "--dry-run").stderr,
+                       20, "the mount to close the files")
+            trash("empty", top / "db-wal")
+            assert_fails(cairn("trash", "restore", top / "db"), 7, "journal has left the trash")
+
+        top = make(c.mount / "busy", "a")
+        shell(f"{crash} 'CREATE TABLE first(x)'; rm db*", top)
+        first = json.loads(trash("ls", top / "db", "--json").stdout)["id"]
+        shell(f"""{crash} 'CREATE TABLE t AS SELECT zeroblob(99999)'; rm db*
+                  for i in $(seq 12); do
+                      sqlite3 db 'PRAGMA journal_mode = WAL' "CREATE TABLE t$i(x)"
+                  done""", top)
+        trash("restore", top / "db", "--id", first, "--to", top / "old")
+        assert shell("sqlite3 old .tables", top).split() == ["first"]
+
+
 if __name__ == "__main__":
-    main(a_named_database_and_its_log_come_back_together_or_not_at_all,
+    main(a_database_keeps_its_log_in_the_trash_or_is_incomplete,
+         a_named_database_and_its_log_come_back_together_or_not_at_all,
          the_journal_that_a_replaced_database_has_left_behind_is_reported,
          files_that_a_program_has_moved_onto_one_name_are_all_kept,
          a_restore_says_that_the_deletion_has_parts_elsewhere,
