@@ -1,4 +1,4 @@
-// Recognizes the files of SQLite, DuckDB, LevelDB and RocksDB by their names and sizes. A database
+// Recognizes the files of common databases by their names and sizes. A database
 // applies whatever journal it finds, so a restore must keep the two together.
 #pragma once
 
@@ -35,11 +35,17 @@ constexpr bool IsNamedLikeSqlite(std::string_view name) {
   return name.ends_with(".db") || name.ends_with(".sqlite") || name.ends_with(".sqlite3");
 }
 
-// DuckDB locks its whole file while it runs, and LevelDB and RocksDB their file LOCK.
+// DuckDB locks its whole file while it runs, and LevelDB and RocksDB their file LOCK. MySQL and
+// MariaDB lock one of the other two.
 constexpr bool IsLockedByRunningDatabase(std::string_view name, uint64_t size_bytes) {
   constexpr uint64_t kDuckHeaderBytes = 12288;
   constexpr uint64_t kMinDuckBlockBytes = 16384;
-  return name == "LOCK" || size_bytes % kMinDuckBlockBytes == kDuckHeaderBytes;
+  return name == "LOCK" || name == "ibdata1" || name == "aria_log_control" ||
+         size_bytes % kMinDuckBlockBytes == kDuckHeaderBytes;
 }
+
+// PostgreSQL takes no locks. Its data directory has the second file while a server runs.
+inline constexpr std::string_view kPostgresVersionFile = "PG_VERSION";
+inline constexpr std::string_view kPostgresPidFile = "postmaster.pid";
 
 }  // namespace cairn

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "common/database_files.h"
+#include "common/printable.h"
 #include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/snapshots/past_view.h"
@@ -38,6 +39,18 @@ bool IsSqliteDatabase(const ReadView& view, InodeId id) {
                   (IsNamedLikeSqlite(file->name()) && HasWholePages(file->attributes().size())));
 }
 
+// The target may be a part of a data directory. Its configuration files are safe to replace.
+void AddEnclosingPostgres(const ReadView& view, InodeId target, std::vector<InodeId>& databases) {
+  Result<v1::InodeRecord> at = LoadInode(view, target);
+  if (at && !IsDirectory(*at) && !HasWholePages(at->attributes().size())) return;
+  while (at && at->attributes().inode() != kRootInode.value) {
+    const InodeId parent(at->parent());
+    const InodeId version = ChildOrNone(view, parent, kPostgresVersionFile);
+    if (LoadRegularFile(view, version)) databases.push_back(version);
+    at = LoadDirectory(view, parent);
+  }
+}
+
 // Such databases create their logs by path at any time, so those would appear among restored files.
 Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId target) {
   const auto is_of_database = [](const v1::LockEntry& lock) {
@@ -58,6 +71,7 @@ Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId t
         (file->is_database() || IsLockedByRunningDatabase(file->name(), file->attributes().size()));
     return !is_database || (id != target && !LiesInTree(view, id, target).value_or(false));
   });
+  AddEnclosingPostgres(view, target, locked);
   return locked;
 }
 
@@ -71,6 +85,10 @@ void NoteEndangeredDatabase(const SourceEntry& entry, InodeId live_directory,
   if (HasWholePages(size_bytes)) {
     const InodeId live = ChildOrNone(txn, live_directory, entry.name);
     if (IsSqliteDatabase(txn, live)) note(live);
+  }
+  if (entry.name == kPostgresVersionFile) {
+    const InodeId live = ChildOrNone(txn, live_directory, entry.name);
+    if (LoadRegularFile(txn, live)) note(live);
   }
   for (const std::string_view suffix : kHotJournalSuffixes) {
     if (size_bytes == 0 || !entry.name.ends_with(suffix)) continue;
@@ -107,6 +125,21 @@ Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
     return aside != InodeId() && LiesInTree(view, file, aside).value_or(true);
   });
   return databases;
+}
+
+Status CheckNoPostgresRuns(const ReadView& view, const std::vector<InodeId>& databases) {
+  for (const InodeId id : databases) {
+    const auto file = LoadRegularFile(view, id);
+    if (!file || file->name() != kPostgresVersionFile) continue;
+    const InodeId parent(file->parent());
+    if (ChildOrNone(view, parent, kPostgresPidFile) == InodeId()) continue;
+    ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(view, parent));
+    return Status::Error(ErrorCode::kTextBusy,
+                         "{}/{} exists, and a running PostgreSQL server would corrupt the restored "
+                         "files: stop it, remove that file if no server runs, or use --to PATH",
+                         Printable(directory.name()), kPostgresPidFile);
+  }
+  return OkStatus();
 }
 
 }  // namespace cairn

@@ -18,4 +18,7 @@ void NoteEndangeredDatabase(const SourceEntry& entry, InodeId live_directory,
 Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
                                                      const v1::TreeJobCommand& step);
 
+// Fails if one of those files stands for the data directory of a PostgreSQL server that may run.
+Status CheckNoPostgresRuns(const ReadView& view, const std::vector<InodeId>& databases);
+
 }  // namespace cairn

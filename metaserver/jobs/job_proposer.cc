@@ -145,6 +145,7 @@ void JobProposer::LimitRecall(const std::weak_ptr<Attempt>& waiting, Duration li
 }
 
 Status JobProposer::CheckAreClosed(const std::vector<InodeId>& databases) const {
+  RETURN_IF_ERROR(CheckNoPostgresRuns(*parts_.state.View(), databases));
   for (const InodeId file : databases) {
     if (parts_.leases.PresumedHolders(file).empty() &&
         !parts_.sessions.OthersMayHold(SessionId(), file))

@@ -259,8 +259,29 @@ def a_frozen_tree_stays_or_the_rollback_is_refused():
         c.cairn("fsck")
 
 
+def no_restore_changes_the_files_of_a_running_postgres():
+    with cluster(mounts=2, **SMALL) as c:
+        data = make(c.mount / "top/data", "PG_VERSION", "postgresql.conf", "base/1/PG_VERSION")
+        table = data / "base/1/1259"
+        table.write_bytes(bytes(8192))
+        snapshot("create", c.mount, "good")
+        make(c.mounts[1] / "top/data", "postmaster.pid")
+        for path in (data.parent, data, data / "base", table):
+            assert_fails(cairn("snapshot", "restore", path, "good", "--replace"), 1, "PostgreSQL")
+        replace(data / "postgresql.conf")
+        for removed in ("base", "*"):
+            with open(table, "rb"):
+                shell(f"rm -r {removed}", data)
+                assert_fails(cairn("trash", "restore", data), 1, "PostgreSQL")
+            wait_until(lambda: cairn("trash", "restore", data).returncode == 0, 20, "the close")
+        (c.mounts[1] / "top/data/postmaster.pid").unlink()
+        replace(data.parent)
+        c.cairn("fsck")
+
+
 if __name__ == "__main__":
-    main(an_idle_connection_blocks_the_rollback_of_its_database,
+    main(no_restore_changes_the_files_of_a_running_postgres,
+         an_idle_connection_blocks_the_rollback_of_its_database,
          an_idle_connection_keeps_its_removed_database_in_the_trash,
          a_removed_queue_comes_back_with_the_job_that_was_running,
          short_connections_get_the_old_database_or_the_new_one,
