@@ -91,7 +91,14 @@ void OpenInode(const HandlerParts& parts, const v1::OpenRequest& request,
   if (only_writes ? parts.leases.CountSharers(inode) > 0 : parts.leases.Shares(session, inode)) {
     return OpenSettled(parts, request, done);
   }
-  const auto settled = [&parts, request, done](const auto&) { OpenSettled(parts, request, done); };
+  const auto settled = [&parts, request, done, began = parts.state.Now().seconds()](const auto&) {
+    // The caller may have given up by now. A mount that still waits sends the request again.
+    constexpr int64_t kMaxTruncationDelaySeconds = 15;
+    const int64_t waited = parts.state.Now().seconds() - began;
+    if ((request.flags() & O_TRUNC) != 0 && waited > kMaxTruncationDelaySeconds)
+      return done(Fail(ErrorCode::kUnavailable, "the writer of the file was slow to answer"));
+    OpenSettled(parts, request, done);
+  };
   parts.leases.AskWriter(session, inode, /*settle=*/true, settled);
 }
 

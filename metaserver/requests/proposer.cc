@@ -1,5 +1,6 @@
 #include "metaserver/requests/proposer.h"
 
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -9,11 +10,13 @@ namespace cairn {
 
 void Proposer::RecallAndPropose(SessionId session, v1::Command command, Done done) {
   std::vector<InodeId> inodes = InodesChangedBy(command);
+  const auto shared = std::make_shared<Done>(std::move(done));
   leases_.BeginChange(
       session, std::move(inodes),
-      [this, command = std::move(command), done = std::move(done)](auto change) mutable {
-        Propose(std::move(command), std::move(done), std::move(change));
-      });
+      [this, command = std::move(command), shared](auto change) mutable {
+        Propose(std::move(command), std::move(*shared), std::move(change));
+      },
+      [shared](Status cause) { (*shared)(Fail(std::move(cause))); });
 }
 
 void Proposer::Propose(v1::Command command, Done done, LeaseTable::Change change) {

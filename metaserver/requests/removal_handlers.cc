@@ -92,7 +92,8 @@ void RecallForRemoval(const HandlerParts& parts, SessionId session, v1::Command 
         change.reset();
         if (tries_left == 0) return done(Fail(ErrorCode::kBusy, "the name keeps changing"));
         RecallForRemoval(parts, session, std::move(command), tries_left - 1, done);
-      });
+      },
+      [done](Status cause) { done(Fail(std::move(cause))); });
 }
 
 template <typename Request>

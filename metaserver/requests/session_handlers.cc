@@ -120,6 +120,8 @@ void HandleRenewSession(const HandlerParts& parts, const RenewSessionCall& call)
     parts.sessions.NoteCertificate(session, request.certificate());
     // Shutting the mount out would lose all that it keeps.
     if (request.keeps_writes()) parts.leases.ExtendRecalls(session, request.drains_backlog());
+    if (request.keeps_writes() && !request.drains_backlog())
+      parts.leases.RefuseStuckChanges(session);
   }
   v1::RenewSessionResponse response;
   response.set_awaits_backlog(parts.leases.AwaitsBacklog());

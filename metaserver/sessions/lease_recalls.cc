@@ -239,6 +239,30 @@ void LeaseTable::ExtendRecalls(SessionId session, bool is_draining) {
   }
 }
 
+void LeaseTable::RefuseStuckChanges(SessionId holder) {
+  constexpr Duration kMaxStuckTime = std::chrono::seconds(3);
+  std::vector<OperationPointer> stuck;
+  {
+    absl::MutexLock lock(&mu_);
+    const BootTime now = clock_.Now();
+    for (const auto& [number, question] : questions_) {
+      const auto object = objects_.find(question.inode);
+      if (question.holder != holder || object == objects_.end()) continue;
+      for (const OperationPointer& operation : object->second.queue) {
+        if (!operation->refuse) continue;
+        const BootTime since = operation->stuck_since.value_or(now);
+        operation->stuck_since = since;
+        if (now - since >= kMaxStuckTime) stuck.push_back(operation);
+      }
+    }
+  }
+  for (const OperationPointer& operation : stuck) {
+    if (!Cancel(operation)) continue;
+    operation->refuse(Status::Error(ErrorCode::kUnavailable,
+                                    "session {} cannot store its writes to the file", holder));
+  }
+}
+
 bool LeaseTable::AwaitsBacklog() const {
   absl::MutexLock lock(&mu_);
   return clock_.Now() < awaits_backlog_until_;

@@ -150,14 +150,21 @@ v1::LeaseMode LeaseTable::ModeOf(SessionId session, InodeId inode) const {
 }
 
 void LeaseTable::BeginChange(SessionId session, std::vector<InodeId> inodes,
-                             std::function<void(Change)> go) {
-  Begin({.session = session, .inodes = std::move(inodes), .go = std::move(go)});
+                             std::function<void(Change)> go, Refuse refuse) {
+  Begin({.session = session,
+         .inodes = std::move(inodes),
+         .go = std::move(go),
+         .refuse = std::move(refuse)});
 }
 
 void LeaseTable::BeginRemoval(SessionId session, std::vector<InodeId> inodes,
-                              std::function<void(Change)> go) {
+                              std::function<void(Change)> go, Refuse refuse) {
   std::erase(inodes, InodeId(0));  // It stands for an absent name, which all removals would share.
-  Begin({.session = session, .inodes = std::move(inodes), .removes = true, .go = std::move(go)});
+  Begin({.session = session,
+         .inodes = std::move(inodes),
+         .removes = true,
+         .go = std::move(go),
+         .refuse = std::move(refuse)});
 }
 
 std::function<bool()> LeaseTable::BeginCancellableRemoval(std::vector<InodeId> inodes,

@@ -22,6 +22,7 @@
 #include "cairn/v1/metadata.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "common/status.h"
 #include "metaserver/sessions/notices.h"
 #include "metaserver/sessions/range_table.h"
 
@@ -63,10 +64,15 @@ class LeaseTable {
   // A change by `session` of all `inodes` that is under way; ends when the last copy goes.
   using Change = std::shared_ptr<void>;
   // `go` runs once nobody else has a lease on any of them; at once if nobody has.
-  void BeginChange(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go);
+  // If there is a `refuse`, it runs instead once a holder has been unable to store its writes for
+  // seconds. The status makes a mount that still waits send its request again.
+  using Refuse = std::function<void(Status)>;
+  void BeginChange(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go,
+                   Refuse refuse = nullptr);
   // The same for a change that finds some of `inodes` by name. No other session's change of them
   // is under way meanwhile, so the names stand for what `go` sees.
-  void BeginRemoval(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go);
+  void BeginRemoval(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go,
+                    Refuse refuse = nullptr);
   // The same for session 0. Calling the result gives up the wait and frees the inodes, so that `go`
   // never runs. It returns false, and does nothing, if the wait is already over.
   std::function<bool()> BeginCancellableRemoval(std::vector<InodeId> inodes,
@@ -108,6 +114,9 @@ class LeaseTable {
   // `is_draining`: its writes are only slow, and make progress. Its link may then delay everything,
   // so no recall shuts it out for a session timeout unless its connection closes.
   void ExtendRecalls(SessionId session, bool is_draining = false);
+  // Refuses the changes that are waiting for this session, whose writes make no progress. They
+  // would block their directories, and run long after their callers have given up.
+  void RefuseStuckChanges(SessionId holder);
   // Returns whether any recall has been waiting for seconds for a session that is draining.
   bool AwaitsBacklog() const;
   // Returns whether the session has reported a draining backlog within a session timeout.
@@ -219,6 +228,8 @@ class LeaseTable {
     std::optional<v1::WriteRange> range{};
     std::shared_ptr<bool> shares{};
     std::function<void(Change)> go;
+    Refuse refuse = nullptr;
+    std::optional<BootTime> stuck_since{};
   };
   using OperationPointer = std::shared_ptr<Operation>;
   struct Object {

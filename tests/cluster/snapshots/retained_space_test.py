@@ -19,6 +19,9 @@ from snapshots.trash_test import MIB, as_user, fill, free_mebibytes, held, liste
 FOLD_MIB = 32  # The bound in docs/operations/snapshots.md.
 INDEX_MIB = 4  # The index's log and journal grow meanwhile.
 
+STORE = ("import mmap, os, sys; m = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0); "
+         "m[-3:] = b'new'; print(flush=True); m.flush()")
+
 
 def stored_mib(c):
     usage = run("du", "-sk", c.directory / "chunk1/chunks", check=False)
@@ -334,8 +337,6 @@ def mapped_zeros_that_a_merge_has_freed_use_the_reserve():
 
 
 def other_mapped_pages_wait_for_space_and_block_no_restore_forever():
-    store = ("import mmap, os, sys; m = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0); "
-             "m[-3:] = b'new'; print(flush=True); m.flush()")
     with cluster(mounts=2, **SMALL) as c:
         c.give_disks(200)
         top, remote = (mount / "top" for mount in c.mounts)
@@ -343,7 +344,7 @@ def other_mapped_pages_wait_for_space_and_block_no_restore_forever():
         write_at(top / "array", 0, b"x" * (4 * MIB))
         snapshot("create", c.mount, "one")
         run("dd", "if=/dev/zero", f"of={c.mounts[1]}/all", "bs=1M", "conv=fsync", check=False)
-        with subprocess.Popen([sys.executable, "-c", store, top / "array"],
+        with subprocess.Popen([sys.executable, "-c", STORE, top / "array"],
                               stdout=subprocess.PIPE) as writer:
             writer.stdout.readline()
             refused = cairn("snapshot", "restore", remote, "one", "--replace")
@@ -354,8 +355,6 @@ def other_mapped_pages_wait_for_space_and_block_no_restore_forever():
 
 
 def removing_a_snapshot_frees_space_while_its_writer_waits_for_that():
-    store = ("import mmap, os, sys; m = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0); "
-             "m[-3:] = b'new'; print(flush=True); m.flush()")
     with cluster(mounts=2, **SMALL) as c:
         c.give_disks(200)
         image, remote = (mount / "image" for mount in c.mounts)
@@ -363,7 +362,7 @@ def removing_a_snapshot_frees_space_while_its_writer_waits_for_that():
         snapshot("create", c.mount, "one")
         write_at(image, 0, b"y" * (40 * MIB))
         run("dd", "if=/dev/zero", f"of={c.mounts[1]}/all", "bs=1M", "conv=fsync", check=False)
-        with subprocess.Popen([sys.executable, "-c", store, image],
+        with subprocess.Popen([sys.executable, "-c", STORE, image],
                               stdout=subprocess.PIPE) as writer:
             writer.stdout.readline()
             snapshot("rm", c.mounts[1], "one")
@@ -445,8 +444,31 @@ def an_overwrite_that_gets_enospc_is_not_a_lost_write():
         run(CAIRN, "sync", c.mount)
 
 
+def changes_that_time_out_behind_mapped_pages_block_nothing_and_never_run():
+    with cluster(mounts=2, **SMALL) as c, contextlib.ExitStack() as writers:
+        c.give_disks(200)
+        changes = {"a": ["rm"], "b": ["cp", "/etc/passwd"], "c": ["truncate", "-s0"]}
+        for name in changes:
+            (c.mount / name).mkdir()
+            write_at(c.mount / name / "array", 0, b"x" * (4 * MIB))
+        snapshot("create", c.mount, "one")
+        run("dd", "if=/dev/zero", f"of={c.mounts[1]}/all", "bs=1M", "conv=fsync", check=False)
+        for name in changes:
+            writers.enter_context(subprocess.Popen(
+                [sys.executable, "-c", STORE, c.mount / name / "array"],
+                stdout=subprocess.PIPE)).stdout.readline()
+        running = [subprocess.Popen([*words, c.mounts[1] / name / "array"])
+                   for name, words in changes.items()]
+        assert [each.wait() for each in running] == [1, 1, 1]
+        run("mkdir", c.mount / "a/other", timeout=20)
+        (c.mounts[1] / "all").unlink()
+        for name in changes:
+            assert (c.mounts[1] / name / "array").read_bytes().endswith(b"xnew"), name
+
+
 if __name__ == "__main__":
-    main(an_overwrite_that_gets_enospc_is_not_a_lost_write,
+    main(changes_that_time_out_behind_mapped_pages_block_nothing_and_never_run,
+         an_overwrite_that_gets_enospc_is_not_a_lost_write,
          removing_snapshots_at_90_percent_needs_bounded_space,
          appended_chunks_are_not_copied_and_unseen_blocks_are_freed,
          the_trash_purges_what_frees_space_from_whoever_holds_most,
