@@ -52,7 +52,8 @@ void TrashPurger::ApplyThreshold(uint64_t trash_bytes, SpaceShortage& shortage) 
                                    shortage.least_free_bytes);
   const double missing =
       std::clamp(required - shortage.free_bytes, 0.0, static_cast<double>(shortage.excess_bytes));
-  shortage.excess_bytes = std::max(shortage.urgent_bytes, static_cast<uint64_t>(missing));
+  const double lasting = std::max(0.0, missing - capacity_peak_.MeasureDip(now, capacity));
+  shortage.excess_bytes = std::max(shortage.urgent_bytes, static_cast<uint64_t>(lasting));
 }
 
 SpaceShortage TrashPurger::MeasureShortage(const v1::TrashBooks& trash) {

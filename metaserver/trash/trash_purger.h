@@ -10,6 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "metaserver/replicated_state.h"
+#include "metaserver/trash/capacity_peak.h"
 #include "metaserver/trash/purge_threshold.h"
 #include "metaserver/trash/space_forecast.h"
 #include "metaserver/trash/trash_shares.h"
@@ -70,6 +71,7 @@ class TrashPurger {
   std::atomic<bool> is_purging_{false};
   std::atomic<bool> is_fair_{false};  // The shares choose the files.
   absl::Mutex mu_;
+  CapacityPeak capacity_peak_ ABSL_GUARDED_BY(mu_);
   PurgeThreshold threshold_ ABSL_GUARDED_BY(mu_);
   std::optional<BootTime> transient_since_ ABSL_GUARDED_BY(mu_);
   std::optional<BootTime> last_early_purge_ ABSL_GUARDED_BY(mu_);

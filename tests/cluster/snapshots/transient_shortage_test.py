@@ -140,8 +140,23 @@ def a_removal_alone_purges_nothing_from_a_nearly_full_cluster():
         wait_until(lambda: listed(c.mount) == [], 20, "the trash to be purged for new data")
 
 
+def space_that_is_missing_for_a_moment_does_not_displace_the_trash():
+    """Chunks that a disk is deleting look like this foreign file: neither stored nor free."""
+    with cluster(**SMALL) as c:
+        c.give_disks(400)
+        capacity = wait_until(lambda: free_mebibytes(c.mount), 20, "df to know the space")
+        fill(c.mount / "ballast", int(capacity * 0.8))
+        remove_thesis(c.mount / "thesis")
+        assert_large_files_stay(c, ["thesis"])
+        run("fallocate", "-l", (free_mebibytes(c.mount) - 14) * MIB, c.directory / "chunk1/filler")
+        wait_until(lambda: free_mebibytes(c.mount) < 20, 20, "df to show it")
+        assert_large_files_stay(c, ["thesis"])
+        wait_until(lambda: listed(c.mount) == [], 60, "the purge, because the shortage lasts")
+
+
 if __name__ == "__main__":
-    main(a_removal_alone_purges_nothing_from_a_nearly_full_cluster,
+    main(space_that_is_missing_for_a_moment_does_not_displace_the_trash,
+         a_removal_alone_purges_nothing_from_a_nearly_full_cluster,
          chunks_deleted_during_an_outage_do_not_displace_the_trash,
          the_repairs_during_a_reboot_do_not_displace_the_trash,
          a_leader_with_a_full_disk_lets_another_member_lead,
