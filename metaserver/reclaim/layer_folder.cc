@@ -22,8 +22,10 @@ constexpr Duration kLongestFoldRest = std::chrono::seconds(5);
 constexpr Duration kFoldRetry = std::chrono::seconds(1);
 // Each advance of the cursors costs an era.
 constexpr Duration kAdvanceInterval = std::chrono::seconds(10);
-// A linked chunk takes no space, but the usage that disks report counts it twice.
+// A linked chunk takes no space, but the usage that disks report counts it twice, and a repair
+// copies it twice. So the discount needs disks that can spare that space.
 constexpr uint64_t kLinkDiscount = 32;
+constexpr uint64_t kFreeBytesForLinkDiscount = uint64_t{8} << 30;
 constexpr int kMostFoldRetryDoublings = 6;
 constexpr Duration kFolderSleep = std::chrono::hours(24 * 365);
 
@@ -31,6 +33,16 @@ constexpr Duration kFolderSleep = std::chrono::hours(24 * 365);
 bool IsLastingFoldError(const Status& status) {
   return status.code() == ErrorCode::kIoError || status.code() == ErrorCode::kCorruption ||
          status.code() == ErrorCode::kNoSpace || status.code() == ErrorCode::kInvalidArgument;
+}
+
+uint64_t FindLinkDiscount(const MapSnapshot& map, const ServerRegistry& registry) {
+  uint64_t discount = kLinkDiscount;
+  for (const auto& server : map.servers) {
+    registry.ReadCounters(server.first, [&](const ServerCounters& counters) {
+      if (counters.known && counters.available_bytes < kFreeBytesForLinkDiscount) discount = 1;
+    });
+  }
+  return discount;
 }
 
 // The layers in which some disk has reported diverged replicas, or may yet report them.
@@ -168,7 +180,7 @@ void LayerFolder::Admit(const FoldRound::Answer& counted, std::vector<Share>& sh
       const uint64_t bytes = uint64_t{chunk.count.added_blocks()} * kBlockSize;
       const bool is_enough = std::exchange(has_chunk, true) && work.failures > 0;
       if (is_enough || !budget_.TryCharge({work.upper, static_cast<uint32_t>(chunk.index)},
-                                          *chunk.group, link ? bytes / kLinkDiscount : bytes)) {
+                                          *chunk.group, link ? bytes / link_discount_ : bytes)) {
         // Charges beyond this chunk could never be released before it.
         budget_.Release(work.upper, chunk.index, UINT64_MAX);
         is_over_budget_ |= !is_enough;
@@ -230,6 +242,7 @@ Status LayerFolder::RunRound() {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*view));
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   has_cursors_ = state.cluster_version() >= kRetainedSpaceClusterVersion;
+  link_discount_ = FindLinkDiscount(*map, registry_);
   v1::FoldChunksRequest head;
   head.set_era(state.books().era());
   FoldRound round(*map, head, chunks_per_frame_);

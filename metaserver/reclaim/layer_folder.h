@@ -77,6 +77,7 @@ class LayerFolder {
   int chunks_per_frame_ = 1;
   bool has_cursors_ = false;  // The cluster version allows them.
   FoldBudget budget_;
+  uint64_t link_discount_ = 1;  // A linked chunk is charged with its size divided by this.
   bool is_over_budget_ = false;
   BootTime next_advance_;
   bool has_worked_ = false;  // It tells of the last round.

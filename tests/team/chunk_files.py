@@ -57,16 +57,16 @@ def mix_bits(value: int) -> int:
     return value ^ value >> 31
 
 
-def stored_bytes(disks: dict[str, Disk], layers: list[int], file_size: int) -> int:
-    """The space that one copy of a file takes on the disks that are mounted now."""
-    def allocated(disk: Disk, index: int) -> int:
+def surplus_bytes(disks: dict[str, Disk], layers: list[int], file_size: int) -> int:
+    """The most space that a disk uses for its chunks of a file beyond their lengths."""
+    def surplus(disk: Disk, index: int) -> int:
         by_inode = {}  # Layers may share a file.
         for layer in layers:
             folder = mix_bits(mix_bits(layer) + index) % 256
             with contextlib.suppress(OSError):
                 status = (disk.data / f"chunks/{folder:02x}/{layer:016x}-{index:08x}").stat()
                 by_inode[status.st_ino] = status.st_blocks * 512
-        return sum(by_inode.values())
+        return max(0, sum(by_inode.values()) - min(CHUNK_BYTES, file_size - index * CHUNK_BYTES))
 
-    return sum(max(allocated(disk, index) for disk in disks.values())
-               for index in range(file_size // CHUNK_BYTES + 1))
+    return max(sum(surplus(disk, index) for index in range(file_size // CHUNK_BYTES + 1))
+               for disk in disks.values())

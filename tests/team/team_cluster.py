@@ -86,6 +86,10 @@ class TeamCluster:
         return sum(log.read_text(errors="replace").count("placement groups moved on")
                    for log in self.logs.glob("meta*.log"))
 
+    def count_elections(self) -> int:
+        return sum(log.read_text(errors="replace").count("elected leader")
+                   for log in self.logs.glob("meta*.log"))
+
     def admin(self, *words: object, check: bool = True) -> subprocess.CompletedProcess[str]:
         return run(*self.network.enter("admin"), self.bin / "cairn", *words,
                    "--dir", self.root / "admin", check=check, timeout=900)

@@ -4,12 +4,12 @@ import hashlib
 import json
 import time
 
-from chunk_files import stored_bytes
+from chunk_files import surplus_bytes
 from team_cluster import LOGIN_NODE, WORKSTATION
 from workload import MIB, Workload, expect
 
 SIZE = 40 * MIB
-MERGE_SPACE = 32 * MIB  # The bound in docs/operations/snapshots.md.
+MERGE_SPACE = 32 * MIB  # The bound in docs/operations/snapshots.md, unless a server fails.
 WATCH_SECONDS = 25
 
 
@@ -27,12 +27,14 @@ class Recording(Workload):
         self.digest = hashlib.sha256(data).hexdigest()
         expect("the snapshot", ada.sha256(".snapshots/hourly/take"), start)
         layers = json.loads(ada("cairn where take --json"))["layers"]
+        failures = self.cluster.count_moves() + self.cluster.count_elections()
         ada("cairn snapshot rm . hourly")
         end = time.monotonic() + WATCH_SECONDS
         while time.monotonic() < end:
-            stored = stored_bytes(self.cluster.disks("chunk"), list(map(int, layers)), SIZE)
-            assert stored <= SIZE + MERGE_SPACE, \
-                f"removing a snapshot raised a copy from {SIZE // MIB} to {stored // MIB} MiB"
+            surplus = surplus_bytes(self.cluster.disks("chunk"), list(map(int, layers)), SIZE)
+            assert surplus <= MERGE_SPACE or \
+                self.cluster.count_moves() + self.cluster.count_elections() > failures, \
+                f"removing a snapshot took {surplus // MIB} MiB on a disk"
             time.sleep(0.05)
 
     def verify(self):
