@@ -30,7 +30,8 @@ cairn_library(cairn_cli
     jobs/directory_copy.cc jobs/restored_journals.cc jobs/working_directories.cc
     files/pool_rm.cc snapshots/covering_snapshots.cc snapshots/snapshot_ls.cc snapshots/snapshot_versions.cc
     quotas/quota_limits.cc quotas/quota_text.cc quotas/quota_verbs.cc
-    trash/deletions.cc trash/database_job.cc trash/journal_pairs.cc trash/trash_pages.cc trash/trash_restore.cc trash/trash_text.cc
+    trash/deletions.cc trash/database_job.cc trash/database_servers.cc trash/journal_pairs.cc
+    trash/trash_pages.cc trash/trash_restore.cc trash/trash_text.cc
     trash/trash_verbs.cc trash/undo_choice.cc trash/undo_since.cc
     trash/undo_plan.cc trash/undo_run.cc trash/removed_parents.cc trash/undo_scope.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc

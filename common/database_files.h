@@ -44,6 +44,22 @@ constexpr bool IsLockedByRunningDatabase(std::string_view name, uint64_t size_by
          size_bytes % kMinDuckBlockBytes == kDuckHeaderBytes;
 }
 
+// Recognizes the tables and logs of PostgreSQL and InnoDB, also outside their data directories.
+constexpr bool IsServerFile(std::string_view grandparent, std::string_view parent,
+                            std::string_view name) {
+  constexpr size_t kWalNameBytes = 24;
+  const auto consists_of = [](std::string_view text, std::string_view characters) {
+    return !text.empty() && text.find_first_not_of(characters) == std::string_view::npos;
+  };
+  if (name.ends_with(".ibd") || name == "ibdata1" || name == "ib_logfile0") return true;
+  if (name.size() == kWalNameBytes && name.starts_with("0000"))
+    return consists_of(name, "0123456789ABCDEF");
+  const std::string_view relation = name.substr(0, name.find_first_of("._"));
+  if (relation.size() < 3 || !consists_of(relation, "0123456789")) return false;
+  return parent == "global" || (consists_of(parent, "0123456789") &&
+                                (grandparent == "base" || grandparent.starts_with("PG_")));
+}
+
 // PostgreSQL takes no locks. Its data directory has the second file while a server runs.
 inline constexpr std::string_view kPostgresVersionFile = "PG_VERSION";
 inline constexpr std::string_view kPostgresPidFile = "postmaster.pid";

@@ -39,7 +39,7 @@ cairn_library(cairn_metadata
           requests/snapshot_handlers.cc requests/token_handlers.cc requests/write_gate.cc sessions/lease_snapshots.cc
           snapshots/retention.cc snapshots/schedules.cc snapshots/snapshot_taker.cc snapshots/snapshots.cc
           jobs/directory_settings.cc jobs/entry_exchange.cc jobs/entry_moves.cc jobs/job_proposer.cc
-          jobs/hot_journals.cc jobs/kept_directories.cc jobs/restore_usage.cc
+          jobs/endangered_databases.cc jobs/kept_directories.cc jobs/restore_usage.cc
           jobs/replaced_tree.cc jobs/restore_in_place.cc jobs/surviving_links.cc trash/trash_shares.cc
           snapshots/inherited_snapshots.cc snapshots/snapshot_listing.cc snapshots/sync_wait.cc
           snapshots/task_loop.cc snapshots/writer_pauses.cc

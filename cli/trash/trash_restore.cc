@@ -12,6 +12,7 @@
 #include "cli/files/change_text.h"
 #include "cli/jobs/job_text.h"
 #include "cli/trash/database_job.h"
+#include "cli/trash/database_servers.h"
 #include "cli/trash/journal_pairs.h"
 #include "cli/trash/trash_text.h"
 #include "cli/trash/undo_run.h"
@@ -153,33 +154,6 @@ void MentionLaunchersOfRm(const TrashTree& tree, uint64_t since_ms, UndoChoice& 
   }
 }
 
-// A server would write some pages to the removed files, and others to the restored ones.
-Status CheckPostgresHasClosed(const PathUndo& undo) {
-  if (!undo.scope->tree().is_in_place) return OkStatus();
-  std::set<std::filesystem::path> pid_files;
-  std::set<std::filesystem::path> busy_directories;
-  for (const TrashDeletion& deletion : undo.choice.chosen) {
-    for (const v1::TrashItem* item : deletion.items) {
-      const bool is_pid_file = item->path().ends_with(kPostgresPidFile);
-      if (!is_pid_file && !(item->is_open() && MayBeDatabase(*item))) continue;
-      std::filesystem::path path = ShownPath(undo.scope->SourceOf(item->path()));
-      if (is_pid_file) pid_files.insert(path);
-      while (!is_pid_file && busy_directories.insert(path.parent_path()).second)
-        path = path.parent_path();
-    }
-  }
-  for (const std::filesystem::path& directory : busy_directories) {
-    const std::filesystem::path pid_file = directory / kPostgresPidFile;
-    std::error_code error;
-    if (!pid_files.contains(pid_file) && !std::filesystem::exists(pid_file, error)) continue;
-    return Status::Error(ErrorCode::kTextBusy,
-                         "the PostgreSQL server of {} still has removed files open: stop it "
-                         "without a checkpoint (SIGQUIT), and repeat the command",
-                         QuotedPath(directory.string()));
-  }
-  return OkStatus();
-}
-
 Result<PathUndo> PrepareUndo(const std::string& path, const std::optional<std::string>& to,
                              const UndoCriteria& criteria) {
   PathUndo undo;
@@ -190,7 +164,7 @@ Result<PathUndo> PrepareUndo(const std::string& path, const std::optional<std::s
     MentionLaunchersOfRm(tree, criteria.since_ms.value_or(0), undo.choice);
   ASSIGN_OR_RETURN(undo.plan, PlanUndo(tree, criteria, undo.choice.chosen));
   RETURN_IF_ERROR(undo.scope->target_status());
-  RETURN_IF_ERROR(CheckPostgresHasClosed(undo));
+  RETURN_IF_ERROR(CheckServersHaveClosed(*undo.scope, undo.choice.chosen));
   const bool is_unclear = undo.choice.chosen.empty() && !undo.choice.others.empty();
   if (is_unclear || !undo.plan.steps.empty() || !undo.plan.missing.empty()) return undo;
   const Status nothing = NothingToRestore(path, tree, criteria);

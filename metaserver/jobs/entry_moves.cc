@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "common/printable.h"
 #include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/jobs/hidden_tree.h"
@@ -13,6 +14,18 @@
 #include "namespace/times.h"
 
 namespace cairn {
+namespace {
+
+constexpr std::string_view kReplacedPrefix = "before-restore-";
+
+}  // namespace
+
+bool IsNameOfReplacedTree(std::string_view name, uint64_t last_job) {
+  uint64_t job = 0;
+  return name.starts_with(kReplacedPrefix) &&
+         absl::SimpleAtoi(std::string(name.substr(kReplacedPrefix.size())), &job) &&
+         job <= last_job;
+}
 
 Result<std::string> FindKeptName(const v1::TreeJobRecord& job, const ReadView& view) {
   constexpr int kMostKeptNamesTried = 100;
@@ -22,7 +35,7 @@ Result<std::string> FindKeptName(const v1::TreeJobRecord& job, const ReadView& v
   if (order.is_in_place() && !name.empty() && FindQueue(view, InodeId(order.directory())))
     name.insert(0, ".");
   for (int number = 1; number <= kMostKeptNamesTried; ++number) {
-    std::string kept = fmt::format("{}before-restore-{}", name.empty() ? "" : ".", job.id());
+    std::string kept = fmt::format("{}{}{}", name.empty() ? "" : ".", kReplacedPrefix, job.id());
     if (number > 1) kept += fmt::format("-{}", number);
     size_t length = std::min(name.size(), kMaxNameBytes - kept.size());
     // It ends between two UTF-8 characters.

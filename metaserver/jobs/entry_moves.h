@@ -34,4 +34,7 @@ Status ShowUnder(InodeId directory, const std::string& name, v1::InodeRecord& in
 Status ShowEntry(v1::InodeRecord& hidden, const v1::DentryRecord& entry, InodeId directory,
                  const v1::Time& now, MetadataTransaction& txn);
 
+// Returns whether one of the jobs so far may have set a directory's entries aside under this name.
+bool IsNameOfReplacedTree(std::string_view name, uint64_t last_job);
+
 }  // namespace cairn

@@ -9,7 +9,7 @@
 
 #include "common/printable.h"
 #include "metaserver/jobs/directory_settings.h"
-#include "metaserver/jobs/hot_journals.h"
+#include "metaserver/jobs/endangered_databases.h"
 #include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/lost_data_check.h"
 #include "metaserver/jobs/restore_usage.h"

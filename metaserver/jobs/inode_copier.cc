@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/database_files.h"
 #include "common/hash.h"
 #include "metaserver/layers/file_layers.h"
 #include "namespace/snapshot_ids.h"
@@ -15,10 +16,11 @@ namespace {
 
 constexpr int kMaxFormerInodes = 8;
 
-// Lets the directory's `.snapshots` show the snapshots from before the restore.
-void RecordFormerInodes(const v1::InodeRecord& source, v1::InodeRecord& directory) {
-  AddFormerInode(LiveInodeOf(InodeId(source.attributes().inode())).value, directory);
-  for (const uint64_t former : source.former_inodes()) AddFormerInode(former, directory);
+// Lets a directory's `.snapshots` show the snapshots from before the restore, and a later restore
+// find a database in them.
+void RecordFormerInodes(const v1::InodeRecord& source, v1::InodeRecord& copy) {
+  AddFormerInode(LiveInodeOf(InodeId(source.attributes().inode())).value, copy);
+  for (const uint64_t former : source.former_inodes()) AddFormerInode(former, copy);
 }
 
 }  // namespace
@@ -104,6 +106,7 @@ Result<v1::InodeRecord> InodeCopier::Copy(const SourceEntry& source,
   }
   if (IsRegularFile(source.inode)) {
     copy.set_is_database(source.inode.is_database());
+    if (order_.relinks() && HasWholePages(from.size())) RecordFormerInodes(source.inode, copy);
     *copy.mutable_file()->mutable_layout() = source.inode.file().layout();
     // Without chunks to share, copies need not lie where their source does.
     copy.mutable_file()->mutable_layout()->set_seed(MixBits(id.value));

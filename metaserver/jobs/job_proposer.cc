@@ -6,7 +6,7 @@
 #include <string>
 
 #include "common/printable.h"
-#include "metaserver/jobs/hot_journals.h"
+#include "metaserver/jobs/endangered_databases.h"
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/jobs/tree_job_steps.h"
 
@@ -72,7 +72,7 @@ struct JobProposer::Attempt {
   std::set<InodeId> recalled;
   std::shared_ptr<StepHold> hold;
   bool continues_hold = false;
-  std::vector<InodeId> databases;  // As in hot_journals.h.
+  std::vector<InodeId> databases;  // As in endangered_databases.h.
   size_t recalls = 0;
   int close_polls = 0;
   bool replaces = false;  // These two are as in TriedStep.
@@ -151,10 +151,16 @@ Status JobProposer::CheckAreClosed(const std::vector<InodeId>& databases) const 
         !parts_.sessions.OthersMayHold(SessionId(), file))
       continue;
     ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadInode(*parts_.state.View(), file));
-    return Status::Error(ErrorCode::kTextBusy,
-                         "the database {} is open, and its journals would be mixed up: "
-                         "stop its program first, or use --to PATH",
-                         Printable(record.name()));
+    if (record.attributes().links() == 0) {
+      return {ErrorCode::kTextBusy,
+              "a removed database of this path is open, and its program would corrupt the restored "
+              "one: stop it first ('lsof +L1' on each host shows it), or use --to PATH"};
+    }
+    return Status::Error(
+        ErrorCode::kTextBusy,
+        "the database {} is open, and its program would mix old and restored files: "
+        "stop its program first, or use --to PATH",
+        Printable(record.name()));
   }
   return OkStatus();
 }

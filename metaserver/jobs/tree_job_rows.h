@@ -3,7 +3,8 @@
 //   B <id modulo kTreeJobPlaces:8>  TreeJobRecord, which stays until it is overwritten
 //   G <job:8> <position:8>          UnfilledDirectory
 //   b <job:8> <source inode:8>      the copy (8 bytes) of a file that has several names
-//   b <job:8> <live inode:8>        the same inode; only in a restore in place (hot_journals.h)
+//   b <job:8> <live inode:8>        the same inode; only in a restore in place
+//   (endangered_databases.h)
 #pragma once
 
 #include <cstdint>

@@ -3,9 +3,11 @@
 #include <utility>
 
 #include "common/cluster_version.h"
+#include "metaserver/jobs/entry_moves.h"
 #include "metaserver/jobs/surviving_links.h"
 #include "metaserver/snapshots/kept_settings.h"
 #include "metaserver/snapshots/past_view.h"
+#include "metaserver/snapshots/snapshot_rows.h"
 #include "metaserver/transactions/lives.h"
 #include "metaserver/trash/trash_source.h"
 #include "namespace/rows/scan_rows.h"
@@ -45,7 +47,7 @@ class InodeSource final : public TreeSource {
         break;
       }
       ASSIGN_OR_RETURN(SourceEntry entry, Load(InodeId(name.inode())));
-      if (IsRegistration(entry.inode)) continue;
+      if (IsRegistration(entry.inode) || IsEarlierReplacedTree(entry.inode)) continue;
       entry.name = name.name();
       entry.next = std::move(key);
       entry.next.push_back('\0');
@@ -61,6 +63,21 @@ class InodeSource final : public TreeSource {
     if (!order_.is_in_place() && !order_.relinks()) return false;
     return inode.was_ephemeral() ||
            IsEphemeral(view_, LiveInodeOf(InodeId(inode.attributes().inode())));
+  }
+
+  // The live one is set aside with the other entries. A second copy would double the directory with
+  // each snapshot and rollback.
+  bool IsEarlierReplacedTree(const v1::InodeRecord& past) const {
+    if (!order_.is_in_place() || !order_.name().empty() || past.parent() != top_.value ||
+        !IsDirectory(past)) {
+      return false;
+    }
+    const auto state = LoadState(view_);
+    if (!state || !IsNameOfReplacedTree(past.name(), state->books().last_tree_job())) return false;
+    const InodeId id = LiveInodeOf(InodeId(past.attributes().inode()));
+    const auto live = LoadDirectory(view_, id);
+    return live && live->name() == past.name() &&
+           LiesInTree(view_, id, InodeId(order_.directory())).value_or(false);
   }
 
   // The directories of a removed snapshot would pass for empty ones.

@@ -223,6 +223,7 @@ cairn_cluster_test(restore_in_place ci 2)
 cairn_cluster_test(rollback_large full 2 SCRIPT rollback CASES
   no_change_comes_between_the_steps_of_a_large_exchange)
 cairn_cluster_test(rollback ci 2)
+cairn_cluster_test(live_databases ci 2)
 cairn_cluster_test(retained_space_quick ci 2 SCRIPT retained_space CASES
   appended_chunks_are_not_copied_and_unseen_blocks_are_freed
   holes_over_a_snapshot_take_no_space_after_a_repair)

@@ -279,8 +279,25 @@ def no_restore_changes_the_files_of_a_running_postgres():
         c.cairn("fsck")
 
 
+def repeated_snapshots_and_rollbacks_keep_each_old_tree_once():
+    with cluster(**SMALL) as c:
+        top = make(c.mount / "top", "before-restore-2026/own")
+        for number in range(4):
+            (top / "file").write_text("good")
+            snapshot("create", top, f"s{number}")
+            (top / "file").write_text(str(number))
+            replace(top, f"s{number}")
+        assert sorted(path.read_text() for path in top.rglob("file")) == [*"0123", "good"]
+        assert (top / "before-restore-2026/own").exists()
+        shell("rm -r before-restore-?", top)
+        replace(top, "s1")
+        assert (top / "before-restore-1/file").read_text() == "0"
+        c.cairn("fsck")
+
+
 if __name__ == "__main__":
-    main(no_restore_changes_the_files_of_a_running_postgres,
+    main(repeated_snapshots_and_rollbacks_keep_each_old_tree_once,
+         no_restore_changes_the_files_of_a_running_postgres,
          an_idle_connection_blocks_the_rollback_of_its_database,
          an_idle_connection_keeps_its_removed_database_in_the_trash,
          a_removed_queue_comes_back_with_the_job_that_was_running,

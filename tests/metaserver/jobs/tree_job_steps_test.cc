@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "metaserver/jobs/hot_journals.h"
+#include "metaserver/jobs/endangered_databases.h"
 #include "metaserver/jobs/inode_copier.h"
 #include "metaserver/jobs/job_target.h"
 #include "metaserver/jobs/tree_job_info.h"

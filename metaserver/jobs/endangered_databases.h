@@ -1,6 +1,6 @@
-// Finds the live databases whose programs would corrupt the result of a restore in place. They
-// would apply a journal of the restored file to their old one, or put their own beside it. So the
-// leader refuses such a restore while they are open. Pure.
+// Finds the live databases whose programs would corrupt the result of a restore from a snapshot.
+// They open journals and tables by path, and would mix restored files with those that they hold. So
+// the leader refuses such a restore while they are open. Pure.
 #pragma once
 
 #include <vector>
@@ -14,7 +14,7 @@ namespace cairn {
 void NoteEndangeredDatabase(const SourceEntry& entry, InodeId live_directory,
                             const v1::TreeJobRecord& job, MetadataTransaction& txn);
 
-// Returns the databases that the step is about to replace.
+// Returns the databases that the step is about to replace, including removed ones.
 Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
                                                      const v1::TreeJobCommand& step);
 

@@ -1,4 +1,4 @@
-#include "metaserver/jobs/hot_journals.h"
+#include "metaserver/jobs/endangered_databases.h"
 
 #include <algorithm>
 #include <string>
@@ -9,6 +9,7 @@
 #include "metaserver/jobs/tree_job_rows.h"
 #include "metaserver/snapshots/past_view.h"
 #include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/trash/open_databases.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -39,16 +40,50 @@ bool IsSqliteDatabase(const ReadView& view, InodeId id) {
                   (IsNamedLikeSqlite(file->name()) && HasWholePages(file->attributes().size())));
 }
 
+bool BelongsToServer(const ReadView& view, InodeId id) {
+  const auto file = LoadRegularFile(view, id);
+  if (!file || !HasWholePages(file->attributes().size())) return false;
+  const auto parent = LoadDirectory(view, InodeId(file->parent())).value_or(v1::InodeRecord());
+  const auto above = LoadDirectory(view, InodeId(parent.parent())).value_or(v1::InodeRecord());
+  return IsServerFile(above.name(), parent.name(), file->name());
+}
+
 // The target may be a part of a data directory. Its configuration files are safe to replace.
-void AddEnclosingPostgres(const ReadView& view, InodeId target, std::vector<InodeId>& databases) {
-  Result<v1::InodeRecord> at = LoadInode(view, target);
-  if (at && !IsDirectory(*at) && !HasWholePages(at->attributes().size())) return;
-  while (at && at->attributes().inode() != kRootInode.value) {
-    const InodeId parent(at->parent());
-    const InodeId version = ChildOrNone(view, parent, kPostgresVersionFile);
+void AddEnclosingPostgres(const ReadView& view, const v1::TreeJobOrder& order,
+                          std::vector<InodeId>& databases) {
+  const auto file = LoadRegularFile(PastView(view), InodeId(order.inode()));
+  if (file && (order.name().ends_with(".conf") || !HasWholePages(file->attributes().size())))
+    return;
+  for (auto at = LoadDirectory(view, InodeId(order.directory())); at;
+       at = LoadDirectory(view, InodeId(at->parent()))) {
+    const InodeId directory(at->attributes().inode());
+    const InodeId version = ChildOrNone(view, directory, kPostgresVersionFile);
     if (LoadRegularFile(view, version)) databases.push_back(version);
-    at = LoadDirectory(view, parent);
+    if (directory == kRootInode) break;
   }
+}
+
+// Adds the open files without a name whose versions in the snapshot are about to come back.
+Status AddRemovedDatabases(const ReadView& view, InodeId source, std::vector<InodeId>& databases) {
+  std::vector<InodeId> open;
+  const auto add = [&](std::string_view key, const v1::OrphanRecord& orphan) {
+    if (!orphan.holders().empty()) open.emplace_back(schema::KeyNumber(key.substr(1)));
+    return true;
+  };
+  RETURN_IF_ERROR(
+      ScanRows<v1::OrphanRecord>(view, schema::kOrphanPrefix, schema::kOrphanPrefix, add));
+  const PastView past(view);
+  for (const InodeId id : open) {
+    const auto comes_back = [&](uint64_t inode) {
+      const InodeId then = InodeInSlot(SlotOf(source), InodeId(inode));
+      return LiesInTree(past, then, source).value_or(false) &&
+             (IsOpenDatabase(view, id) || BelongsToServer(past, then));
+    };
+    ASSIGN_OR_RETURN(const v1::InodeRecord file, LoadInode(view, id));
+    if (comes_back(id.value) || std::ranges::any_of(file.former_inodes(), comes_back))
+      databases.push_back(id);
+  }
+  return OkStatus();
 }
 
 // Such databases create their logs by path at any time, so those would appear among restored files.
@@ -71,8 +106,27 @@ Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId t
         (file->is_database() || IsLockedByRunningDatabase(file->name(), file->attributes().size()));
     return !is_database || (id != target && !LiesInTree(view, id, target).value_or(false));
   });
-  AddEnclosingPostgres(view, target, locked);
   return locked;
+}
+
+// Returns those that can be found without a walk of the tree.
+Result<std::vector<InodeId>> FindDatabasesOfOrder(const ReadView& view,
+                                                  const v1::TreeJobOrder& order) {
+  std::vector<InodeId> databases;
+  if (order.kind() != v1::TreeJobOrder::SNAPSHOT_RESTORE || order.without_entries())
+    return databases;
+  const InodeId source(order.inode());
+  if (order.is_in_place()) {
+    const InodeId target = LiveTargetOf(view, order);
+    ASSIGN_OR_RETURN(databases, FindLockedDatabases(view, target));
+    if (IsSqliteDatabase(view, target) || BelongsToServer(view, target) ||
+        HasJournalInSnapshot(view, source)) {
+      databases = {target};
+    }
+  }
+  if (order.is_in_place() || order.relinks()) AddEnclosingPostgres(view, order, databases);
+  if (order.relinks()) RETURN_IF_ERROR(AddRemovedDatabases(view, source, databases));
+  return databases;
 }
 
 }  // namespace
@@ -84,7 +138,7 @@ void NoteEndangeredDatabase(const SourceEntry& entry, InodeId live_directory,
   const uint64_t size_bytes = entry.inode.attributes().size();
   if (HasWholePages(size_bytes)) {
     const InodeId live = ChildOrNone(txn, live_directory, entry.name);
-    if (IsSqliteDatabase(txn, live)) note(live);
+    if (IsSqliteDatabase(txn, live) || BelongsToServer(txn, live)) note(live);
   }
   if (entry.name == kPostgresVersionFile) {
     const InodeId live = ChildOrNone(txn, live_directory, entry.name);
@@ -99,20 +153,15 @@ void NoteEndangeredDatabase(const SourceEntry& entry, InodeId live_directory,
 
 Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
                                                      const v1::TreeJobCommand& step) {
+  if (step.kind() == v1::TreeJobCommand::START) return FindDatabasesOfOrder(view, step.order());
   std::vector<InodeId> databases;
-  if (!step.is_in_place()) return databases;
-  if (step.kind() == v1::TreeJobCommand::START) {
-    const InodeId target = LiveTargetOf(view, step.order());
-    if (IsSqliteDatabase(view, target) || HasJournalInSnapshot(view, InodeId(step.order().inode())))
-      return std::vector{target};
-    return FindLockedDatabases(view, target);
-  }
   if (step.kind() != v1::TreeJobCommand::PUBLISH) return databases;
   ASSIGN_OR_RETURN(const v1::TreeJobRecord job, LoadTreeJob(view, step.id()));
   if (job.replacement().phase() == v1::Replacement::DISCARDING) return databases;
   if (!job.has_replacement()) {
-    ASSIGN_OR_RETURN(databases, FindLockedDatabases(view, LiveTargetOf(view, job.order())));
+    ASSIGN_OR_RETURN(databases, FindDatabasesOfOrder(view, job.order()));
   }
+  if (!step.is_in_place()) return databases;
   const std::string prefix = LinkedCopyPrefix(job.id());
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
     const InodeId inode(schema::KeyNumber(key.substr(prefix.size())));
@@ -132,8 +181,11 @@ Status CheckNoPostgresRuns(const ReadView& view, const std::vector<InodeId>& dat
     const auto file = LoadRegularFile(view, id);
     if (!file || file->name() != kPostgresVersionFile) continue;
     const InodeId parent(file->parent());
-    if (ChildOrNone(view, parent, kPostgresPidFile) == InodeId()) continue;
+    const auto pid_file = LoadRegularFile(view, ChildOrNone(view, parent, kPostgresPidFile));
+    if (!pid_file) continue;
     ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(view, parent));
+    // A server runs only as the owner of its directory.
+    if (pid_file->attributes().uid() != directory.attributes().uid()) continue;
     return Status::Error(ErrorCode::kTextBusy,
                          "{}/{} exists, and a running PostgreSQL server would corrupt the restored "
                          "files: stop it, remove that file if no server runs, or use --to PATH",
