@@ -35,6 +35,15 @@ struct SyncAnswer {
   std::array<char, 3072> paths{};
 };
 
+// This attribute syncs only the file, or the files below the directory.
+inline constexpr char kSyncBelowAttribute[] = "system.cairn.sync_below";
+
+// These ioctl(2) calls work on any descriptor (decision 0060). From the first on, the mount records
+// which files the calling process and its descendants write, or all processes if the argument is 1.
+// The second syncs those files, and reports their losses since the first.
+inline constexpr unsigned kBeginScopeRequest = _IOW(0xCA, 0x52, uint32_t);
+inline constexpr unsigned kSyncScopeRequest = _IOR(0xCA, 0x53, SyncAnswer);
+
 // Release 0.2 knows only this ioctl(2) on a directory. It fails as fsync(2) does.
 inline constexpr unsigned kWriteBackRequest = _IO(0xCA, 0x41);
 
@@ -55,6 +64,8 @@ struct MountCall {
   std::array<char, 16000> bytes{};
 };
 inline constexpr unsigned kCallRequest = _IOWR(0xCA, 0x50, MountCall);
+// With this `code` in a request, any signal ends the call with EINTR, and not only a fatal one.
+inline constexpr uint32_t kInterruptibleCall = 1;
 inline constexpr uint32_t kLongestCallBytes = 1u << 20;  // A request has at most so many.
 
 // The kernel lets an ioctl(2) through a read-only bind mount, but no setxattr(2). So before its
@@ -63,6 +74,19 @@ inline constexpr uint32_t kLongestCallBytes = 1u << 20;  // A request has at mos
 inline constexpr char kChangesAttribute[] = "system.cairn.changes";
 inline constexpr uint32_t kChangesKeyBytes = 16;
 inline constexpr uint32_t kAllowChangesMethod = 0x10000;
+
+// A directory that may be searched but not read has no descriptor for calls. This attribute of it
+// yields a key. A MountCall with the method below and that key makes the descriptor of another
+// directory stand for it.
+inline constexpr char kDirectoryKeyAttribute[] = "system.cairn.directory_key";
+inline constexpr uint32_t kRedirectMethod = 0x10001;
+
+// This attribute exists, with an empty value, if the mount cannot see the caller's mounts. The
+// paths of a call must then stay within its directory (common/barriers.h).
+inline constexpr char kMountsUnknownAttribute[] = "system.cairn.mounts_unknown";
+
+// This stored attribute of a job describes its last failed attempt, in JSON.
+inline constexpr char kFailureAttribute[] = "user.cairn.failure";
 
 // This ioctl(2) on a file asks the leader for the token of the flock(2) that the descriptor holds.
 // ENOLCK: it holds none, or has lost it. ETIMEDOUT: no leader has answered within two seconds.

@@ -67,6 +67,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::FILES_LIST_TRASH:           return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_RESTORE_TRASH:        return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_EMPTY_TRASH:          return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_LIST_FROZEN_TREES:    return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_SET_TRASH:            return {kMounts | kLocalUsers, kLeader};
 
     case v1::CHUNK_WRITE:               return {kMounts, kAnyServer};
