@@ -36,8 +36,13 @@ class TrashCensus {
     for (size_t i = 0; i < hidden.size(); ++i) {
       File& file = files_[claims_[i].file];
       file.is_measured &= hidden[i].is_complete;
-      file.victim.disk_bytes +=
-          hidden[i].size_bytes * CopiesOf(*map_, prunes_[i].layout) / claims_[i].sharers;
+      const uint64_t bytes = hidden[i].size_bytes * CopiesOf(*map_, prunes_[i].layout);
+      file.victim.disk_bytes += bytes / claims_[i].sharers;
+      if (claims_[i].sharers == 1) file.own_bytes += bytes;
+      if (claims_[i].sharers > 1 && bytes > file.common_bytes) {
+        file.common = claims_[i];
+        file.common_bytes = bytes;
+      }
     }
     v1::Command command;
     for (File& file : files_) Record(file, *command.mutable_trash()->mutable_recount());
@@ -45,9 +50,17 @@ class TrashCensus {
     return StatusOfOutcome(parts_.state.ProposeAndWait(std::move(command)));
   }
 
-  TrashTally Take() { return std::move(tally_); }
+  TrashTally Take() {
+    for (auto& [layer, family] : families_) AddVictim(family.merged);
+    return std::move(tally_);
+  }
 
  private:
+  struct Claim {
+    size_t file = 0;
+    size_t sharers = 1;
+    InodeId layer;
+  };
   struct File {
     v1::TrashEntry entry;
     uint64_t stored_bytes = 0;
@@ -56,10 +69,14 @@ class TrashCensus {
     bool is_protected = false;
     bool is_shared = false;  // A snapshot or a live file sees some of its layers.
     TrashVictim victim;
+    uint64_t own_bytes = 0;
+    Claim common;  // The largest of the layers that it shares with other files in the trash.
+    uint64_t common_bytes = 0;
   };
-  struct Claim {
-    size_t file = 0;
-    size_t sharers = 1;
+  // Clones that free little unless they all go. They count at the last of them, as hard links do.
+  struct Family {
+    size_t seen = 0;
+    File merged;
   };
 
   // A file with hard links counts at its last entry, because only all together free it.
@@ -104,7 +121,7 @@ class TrashCensus {
       std::optional<LayerFold> prune = MakePrune(id, layer, others);
       if (!prune || sharers == 0) break;
       prunes_.push_back(*std::move(prune));
-      claims_.push_back({files_.size() - 1, sharers});
+      claims_.push_back({files_.size() - 1, sharers, id});
       id = InodeId(layer.below());
     }
     return OkStatus();
@@ -118,18 +135,35 @@ class TrashCensus {
       corrected.set_inode(file.entry.inode());
       corrected.set_disk_bytes(bytes);
     }
-    if (bytes == 0) return;
-    const bool frees_little = file.is_shared && bytes < file.allocated_bytes / kLeastFreedFraction;
-    TrashShare& share =
-        file.is_protected || frees_little ? tally_.last_resort : tally_.by_owner[file.entry.uid()];
-    share.disk_bytes += bytes;
+    const uint64_t little = file.allocated_bytes / kLeastFreedFraction;
+    file.is_protected |= file.is_shared && std::max(bytes, file.common_bytes) < little;
+    if (file.common_bytes == 0) return AddVictim(file);
+    Family& family = families_[file.common.layer];
+    file.own_bytes < little ? Merge(file, family.merged) : AddVictim(file);
+    if (++family.seen < file.common.sharers) return;
+    AddVictim(family.merged);
+    families_.erase(file.common.layer);
+  }
+
+  static void Merge(File& file, File& merged) {
+    merged.entry = file.entry;
+    merged.is_protected |= file.is_protected;
+    merged.victim.disk_bytes += file.victim.disk_bytes;
+    std::ranges::move(file.victim.entries, std::back_inserter(merged.victim.entries));
+  }
+
+  void AddVictim(File& file) {
+    if (file.victim.disk_bytes == 0) return;
+    TrashShare& share = file.is_protected ? tally_.last_resort : tally_.by_owner[file.entry.uid()];
+    share.disk_bytes += file.victim.disk_bytes;
     if (share.oldest.size() < kMaxVictimsOfShare) share.oldest.push_back(std::move(file.victim));
   }
 
   const ScanParts& parts_;
   const PacedScan& scan_;
   TrashTally tally_;
-  std::map<uint64_t, File> linked_;  // By inode. Further entries of these are to come.
+  std::map<uint64_t, File> linked_;     // By inode. Further entries of these are to come.
+  std::map<InodeId, Family> families_;  // By their common layer.
   // The rest belongs to the current page. Each prune has a claim.
   std::shared_ptr<const MapSnapshot> map_;
   RunningRestores restores_;

@@ -22,6 +22,11 @@ void PurgeThreshold::AddSample(BootTime now, double free, double in_trash) {
   while (now - minima_.front().time > kHealthyRule.window) minima_.pop_front();
 }
 
+PurgeThreshold::Sample PurgeThreshold::Peak() const {
+  const double limit = minima_.front().free_without_trash + kTolerance;
+  return *std::prev(std::ranges::upper_bound(minima_, limit, {}, &Sample::free_without_trash));
+}
+
 double PurgeThreshold::RequiredFree(BootTime now, bool is_degraded) const {
   const ThresholdRule& rule = is_degraded ? kDegradedRule : kHealthyRule;
   const auto least = std::ranges::find_if(

@@ -39,27 +39,33 @@ TrashPurger::TrashPurger(Parts parts)
   parts_.state.Subscribe([this](const auto& applied) { forecast_.Follow(applied); });
 }
 
-void TrashPurger::ApplyThreshold(uint64_t trash_bytes, SpaceShortage& shortage) {
+void TrashPurger::ApplyThreshold(const v1::TrashBooks& trash, SpaceShortage& shortage) {
   const double capacity = shortage.capacity_bytes;
   if (capacity <= 0) {
     threshold_ = {};
     return;
   }
   const BootTime now = parts_.clock.Now();
+  if (threshold_.empty() && is_fair_) {
+    const int64_t age = parts_.state.Now().seconds() - trash.live_peak().at_seconds();
+    threshold_.Inherit({now + -Duration(std::chrono::seconds(std::max<int64_t>(age, 0))),
+                        trash.has_live_peak() ? trash.live_peak().free() : 1});
+  }
+  const uint64_t trash_bytes = trash.sums().disk_bytes() + forecast_.released_bytes();
   threshold_.AddSample(now, shortage.free_bytes / capacity,
                        static_cast<double>(trash_bytes) / capacity);
   const double required = std::max(threshold_.RequiredFree(now, shortage.is_degraded) * capacity,
                                    shortage.least_free_bytes);
   const double missing =
       std::clamp(required - shortage.free_bytes, 0.0, static_cast<double>(shortage.excess_bytes));
-  const double lasting = std::max(0.0, missing - capacity_peak_.MeasureDip(now, capacity));
+  const double lasting = capacity_peak_.LastingPartOf(now, capacity, missing);
   shortage.excess_bytes = std::max(shortage.urgent_bytes, static_cast<uint64_t>(lasting));
 }
 
 SpaceShortage TrashPurger::MeasureShortage(const v1::TrashBooks& trash) {
   SpaceShortage shortage = parts_.state.Serves() ? parts_.shortage() : SpaceShortage();
   absl::MutexLock lock(&mu_);
-  ApplyThreshold(trash.sums().disk_bytes() + forecast_.released_bytes(), shortage);
+  ApplyThreshold(trash, shortage);
   const BootTime now = parts_.clock.Now();
   if (shortage.transient_bytes == 0) {
     transient_since_.reset();
@@ -180,12 +186,28 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
   }
 }
 
+// Without it, a new leader could not tell a recent mistake from a trash that has grown by churn.
+void TrashPurger::RecordLivePeak(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge) {
+  constexpr double kMaxRelevantFree = 0.3;  // Half of more is above the 15 % that stay free anyway.
+  constexpr int64_t kRenewAfterSeconds = 300;
+  if (!is_fair_ || threshold_.empty() || !IsTrashInUse(trash)) return;
+  const auto [time, free] = threshold_.Peak();
+  const auto age = std::chrono::duration_cast<std::chrono::seconds>(parts_.clock.Now() - time);
+  const int64_t at_seconds = parts_.state.Now().seconds() - age.count();
+  const bool is_recorded = at_seconds - trash.live_peak().at_seconds() < kRenewAfterSeconds &&
+                           free > trash.live_peak().free() - PurgeThreshold::kTolerance;
+  if (is_recorded || free >= kMaxRelevantFree) return;
+  purge.mutable_live_peak()->set_free(free);
+  purge.mutable_live_peak()->set_at_seconds(at_seconds);
+}
+
 std::optional<v1::TrashCommand::Purge> TrashPurger::Plan(const v1::TrashBooks& trash,
                                                          const SpaceShortage& shortage) {
   v1::TrashCommand::Purge purge;
   absl::MutexLock lock(&mu_);
   PlanForDisks(trash.large().rows() == 0 ? SpaceShortage() : shortage, purge);
   PlanForMetadata(trash, purge);
+  RecordLivePeak(trash, purge);
   const bool gives_way = !purge.event().empty();
   const BootTime now = parts_.clock.Now();
   if (now < next_event_) purge.clear_event();
@@ -197,8 +219,8 @@ std::optional<v1::TrashCommand::Purge> TrashPurger::Plan(const v1::TrashBooks& t
   const bool went_back = static_cast<int64_t>(trash.seen_ms() / 1000) > time.seconds();
   const bool sets_clock = trash.sums().entries() > 0 &&
                           (went_back || clock_ms - trash.clock_ms() >= kSetTrashClockAfterMs);
-  const bool is_needed =
-      gives_way || purge.has_suspend() || sets_clock || IsTrashDue(trash, clock_ms);
+  const bool is_needed = gives_way || purge.has_suspend() || purge.has_live_peak() || sets_clock ||
+                         IsTrashDue(trash, clock_ms);
   return is_needed ? std::optional(std::move(purge)) : std::nullopt;
 }
 

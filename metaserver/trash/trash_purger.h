@@ -53,7 +53,7 @@ class TrashPurger {
  private:
   // A transient shortage that does not end in time becomes an urgent one.
   SpaceShortage MeasureShortage(const v1::TrashBooks& trash);
-  void ApplyThreshold(uint64_t trash_bytes, SpaceShortage& shortage)
+  void ApplyThreshold(const v1::TrashBooks& trash, SpaceShortage& shortage)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool CanFreeChunks(const v1::TrashBooks& trash) const;
   // Returns nothing if there is nothing to do.
@@ -62,6 +62,8 @@ class TrashPurger {
   void PlanForDisks(const SpaceShortage& shortage, v1::TrashCommand::Purge& purge)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecordLivePeak(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Proposes one purge after another, until the order is carried out.
   void Propose(v1::TrashCommand::Purge purge);

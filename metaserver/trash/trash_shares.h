@@ -15,7 +15,7 @@ namespace cairn {
 // A file whose purge would free space.
 struct TrashVictim {
   uint64_t disk_bytes = 0;
-  std::vector<v1::TrashCommand::Erase::Entry> entries;  // One for each hard link.
+  std::vector<v1::TrashCommand::Erase::Entry> entries;  // One for each hard link or clone.
 };
 
 struct TrashShare {

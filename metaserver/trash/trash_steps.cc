@@ -121,6 +121,7 @@ class TrashPurge {
 Status PurgeTrash(const v1::Command& command, MetadataTransaction& txn) {
   const v1::TrashCommand::Purge& purge = command.trash().purge();
   if (purge.has_suspend()) TrashBooksOf(txn).set_is_suspended(purge.suspend());
+  if (purge.has_live_peak()) *TrashBooksOf(txn).mutable_live_peak() = purge.live_peak();
   if (!purge.event().empty()) {
     v1::EventRecord event;
     event.set_severity("warning");

@@ -136,6 +136,10 @@ def a_removal_alone_purges_nothing_from_a_nearly_full_cluster():
         (c.mount / "work").unlink()
         fill(c.mount / "little", 2)
         assert_large_files_stay(c, ["work"])
+        c.stop("meta", 1)
+        c.start("meta", 1)
+        trash("set", c.mount, "--keep", "1d")
+        assert_large_files_stay(c, ["work"])
         fill(c.mount / "much", int(capacity * 0.07))
         wait_until(lambda: listed(c.mount) == [], 20, "the trash to be purged for new data")
 
@@ -154,8 +158,38 @@ def space_that_is_missing_for_a_moment_does_not_displace_the_trash():
         wait_until(lambda: listed(c.mount) == [], 60, "the purge, because the shortage lasts")
 
 
+def a_file_and_its_clone_leave_the_trash_together():
+    with cluster(**SMALL) as c:
+        c.give_disks(400)
+        capacity = wait_until(lambda: free_mebibytes(c.mount), 20, "df to know the space")
+        (c.mount / "a").mkdir()
+        for number in range(30):
+            fill(c.mount / f"a/{number}", 4)
+        run("sh", "-ec", f"{CAIRN} clone a b; for f in b/*; do echo edit >>$f; done; rm b/* a/*",
+            cwd=c.mount)
+        fill(c.mount / "new", int(capacity * 0.88) - 120)
+        wait_until(lambda: len(listed(c.mount / "a")) < 30, 90, "the purge")
+        assert len(listed(c.mount / "b")) >= 15
+
+
+def a_new_leader_keeps_the_threshold():
+    with cluster(**SMALL) as c:
+        c.give_disks(600)
+        capacity = wait_until(lambda: free_mebibytes(c.mount), 20, "df to know the space")
+        for name in "abcd":
+            fill(c.mount / name, capacity // 5)
+            (c.mount / name).unlink()
+        c.stop("meta", 1)
+        c.start("meta", 1)
+        assert_large_files_stay(c, list("abcd"))
+        fill(c.mount / "live", int(capacity * 0.075))
+        wait_until(lambda: listed(c.mount) == list("bcd"), 60, "the purge at 85 %")
+
+
 if __name__ == "__main__":
-    main(space_that_is_missing_for_a_moment_does_not_displace_the_trash,
+    main(a_file_and_its_clone_leave_the_trash_together,
+         a_new_leader_keeps_the_threshold,
+         space_that_is_missing_for_a_moment_does_not_displace_the_trash,
          a_removal_alone_purges_nothing_from_a_nearly_full_cluster,
          chunks_deleted_during_an_outage_do_not_displace_the_trash,
          the_repairs_during_a_reboot_do_not_displace_the_trash,

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "metaserver/trash/capacity_peak.h"
+
 namespace cairn::testing {
 namespace {
 
@@ -40,6 +42,24 @@ TEST_F(PurgeThresholdTest, ANewLeaderSparesTheTrashThatItFinds) {
   SampleAfter(0, 0.14, 0.36);
   SampleAfter(1, 0.14, 0.36);
   EXPECT_DOUBLE_EQ(Healthy(), 0.07);
+}
+
+TEST_F(PurgeThresholdTest, ANewLeaderGoesOnFromTheRecordedPeak) {
+  threshold_.Inherit({clock_.Now(), 0.2});
+  SampleAfter(30, 0.1, 0.105);
+  const BootTime nearly_as_full = clock_.Now();
+  SampleAfter(1, 0.1, 0.7);
+  EXPECT_DOUBLE_EQ(Healthy(), 0.1);
+  EXPECT_EQ(threshold_.Peak().time, nearly_as_full);
+}
+
+TEST_F(PurgeThresholdTest, AVaryingCapacityOnlyDelaysAPurge) {
+  CapacityPeak peak;
+  for (int second = 0; second < 40; second += 2) {
+    peak.LastingPartOf(clock_.Now(), 1000, 5);
+    EXPECT_EQ(peak.LastingPartOf(clock_.Now(), 900, 80), second <= 30 ? 0 : 80);
+    clock_.Advance(std::chrono::seconds(2));
+  }
 }
 
 }  // namespace
