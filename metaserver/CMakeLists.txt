@@ -26,6 +26,7 @@ cairn_library(cairn_metadata
           operations/change_allowances.cc operations/set_quota.cc quotas/quota_keeper.cc quotas/quota_status.cc
           quotas/quota_watch.cc quotas/standing.cc requests/quota_handlers.cc
           frozen/freeze_steps.cc frozen/freshness.cc frozen/frozen_trees.cc frozen/leader_query.cc
+          frozen/freeze_check.cc frozen/frozen_listing.cc queues/job_access.cc trash/moved_trash.cc
           queues/job_waiters.cc queues/jobs.cc queues/queue_status.cc queues/queue_steps.cc
           requests/peek_handlers.cc requests/transaction_handlers.cc
           transactions/coordination.cc transactions/expirer.cc transactions/lives.cc transactions/name_steps.cc

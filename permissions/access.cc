@@ -44,7 +44,7 @@ uint32_t RightsToOpen(uint32_t flags) {
 }  // namespace
 
 bool IsRoot(const v1::Caller& caller) {
-  return caller.uid() == 0;
+  return caller.uid() == 0 && !caller.is_unprivileged();
 }
 
 bool InGroup(const v1::Caller& caller, uint32_t gid) {

@@ -58,6 +58,13 @@ Result<Principal> Authorizer::Identify(const PeerIdentity& peer, Effect effect,
   return Fail(rule.error());
 }
 
+// A member of release 0.3 would apply the command with the rights of root.
+Status Authorizer::CheckKnowsUnprivilegedRoot() const {
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*state_.View()));
+  if (state.cluster_version() >= kSharedHostsClusterVersion) return OkStatus();
+  return {ErrorCode::kNotSupported, "this needs cluster version 4: run 'cairn upgrade finalize'"};
+}
+
 Result<bool> Authorizer::IsSessionOfExport(const v1::Export& rule, SessionId session) const {
   ASSIGN_OR_RETURN(const auto row,
                    LoadRow<v1::SessionRecord>(*state_.View(), schema::SessionKey(session)));

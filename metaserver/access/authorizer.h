@@ -72,6 +72,7 @@ class Authorizer {
 
  private:
   Result<Principal> Identify(const PeerIdentity& peer, Effect effect, SessionId session) const;
+  Status CheckKnowsUnprivilegedRoot() const;
   Result<bool> IsSessionOfExport(const v1::Export& rule, SessionId session) const;
   Status CheckScope(const Principal& principal, const RequestScope& scope) const;
   Status CheckScopeOfUser(const Principal& user, const RequestScope& scope) const;
@@ -104,6 +105,9 @@ class Authorizer {
 template <typename Request>
 Result<Principal> Authorizer::Authorize(const PeerIdentity& peer, Effect effect, Request& request) {
   ASSIGN_OR_RETURN(Principal principal, Identify(peer, effect, SessionIn(request)));
+  if constexpr (requires { request.caller(); }) {
+    if (request.caller().is_unprivileged()) RETURN_IF_ERROR(CheckKnowsUnprivilegedRoot());
+  }
   if (!principal.is_confined()) return principal;
   if constexpr (requires { request.clear_session(); }) {
     // A query with another export's session is answered as if it had none.

@@ -4,25 +4,60 @@
 
 #include "metaserver/access/reach.h"
 #include "metaserver/quotas/standing.h"
+#include "metaserver/snapshots/snapshot_rows.h"
 #include "namespace/rows/rows.h"
 #include "namespace/snapshot_ids.h"
+#include "permissions/access.h"
 
 namespace cairn {
+namespace {
 
-Status CheckMayTakeSnapshot(const ReadView& view, InodeId directory, uint32_t uid,
+// Returns what has a quota that a snapshot of the directory would bypass, or "".
+Result<std::string> FindBypassedQuota(const ReadView& view, const v1::Attributes& directory,
+                                      const v1::Caller& caller) {
+  const InodeId id(directory.inode());
+  ASSIGN_OR_RETURN(const std::vector<QuotaAbove> above, FindQuotasAbove(view, id));
+  std::string found = above.empty() ? "" : "the directory or one above it";
+  const auto look = [&](std::string_view key, std::string_view) {
+    const QuotaId quota{schema::KeyNumber(key.substr(1))};
+    const auto owner = static_cast<uint32_t>(quota.id());
+    if (quota.kind() == QuotaId::Kind::kDirectory) {
+      if (LiesInTree(view, InodeId(quota.id()), id).value_or(true)) found = "a directory below it";
+    } else if (quota.kind() == QuotaId::Kind::kUser
+                   ? owner == caller.uid()
+                   : owner == directory.gid() || InGroup(caller, owner)) {
+      found = QuotaName(quota);
+    }
+    return found.empty();
+  };
+  if (found.empty()) RETURN_IF_ERROR(view.Scan(schema::kQuotaPrefix, schema::kQuotaPrefix, look));
+  return found;
+}
+
+}  // namespace
+
+Status CheckMayTakeSnapshot(const ReadView& view, InodeId directory, const v1::Caller& caller,
                             bool is_of_export) {
   ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadDirectory(view, directory));
-  if (uid == 0 && !is_of_export) return OkStatus();
-  if (uid != 0 && uid != record.attributes().uid()) {
+  if (IsRoot(caller) && !is_of_export) return OkStatus();
+  if (!IsOwner(record.attributes(), caller)) {
     return {ErrorCode::kPermission, "only root and the owner of a directory take snapshots of it"};
   }
-  ASSIGN_OR_RETURN(const std::vector<QuotaAbove> above, FindQuotasAbove(view, directory));
-  ASSIGN_OR_RETURN(const auto own, view.Get(schema::QuotaKey(QuotaId::OfUser(uid))));
-  if (above.empty() && !own) return OkStatus();
+  ASSIGN_OR_RETURN(const std::string limited, FindBypassedQuota(view, record.attributes(), caller));
+  if (limited.empty()) return OkStatus();
   return Status::Error(ErrorCode::kPermission,
                        "{} has a quota, for which snapshots do not count, so only root "
                        "takes them, and not through an export",
-                       own ? QuotaName(QuotaId::OfUser(uid)) : "the directory or one above it");
+                       limited);
+}
+
+Status CheckScheduleMayRun(const ReadView& view, InodeId directory,
+                           const v1::SnapshotSchedule& schedule) {
+  ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadDirectory(view, directory));
+  v1::Caller owner;
+  owner.set_uid(schedule.uid());
+  owner.set_gid(record.attributes().gid());
+  return CheckMayTakeSnapshot(view, directory, owner, schedule.is_restricted());
 }
 
 Status SnapshotIsReadOnly() {

@@ -3,16 +3,20 @@
 
 #include <cstdint>
 
+#include "cairn/v1/snapshots.pb.h"
 #include "metaserver/access/request_scope.h"
 #include "namespace/rows/read_view.h"
 
 namespace cairn {
 
-// Root may, and the directory's owner unless a quota applies to it or to that user: snapshots do
-// not count for quotas, and so would be a way around them. The root of an export cannot lift a
-// quota, and so is held to that too.
-Status CheckMayTakeSnapshot(const ReadView& view, InodeId directory, uint32_t uid,
-                            bool is_of_export = false);
+// Root may, and the directory's owner unless a quota applies in it, to that user or a group:
+// snapshots do not count for quotas, and so would be a way around them. The root of an export
+// cannot lift a quota, and so is held to that too.
+Status CheckMayTakeSnapshot(const ReadView& view, InodeId directory, const v1::Caller& caller,
+                            bool is_of_export);
+// The same for the user who has set the schedule. Only the directory's group is known then.
+Status CheckScheduleMayRun(const ReadView& view, InodeId directory,
+                           const v1::SnapshotSchedule& schedule);
 
 // Returns kReadOnly.
 Status SnapshotIsReadOnly();

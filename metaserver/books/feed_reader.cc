@@ -10,6 +10,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/node_hash_map.h"
+#include "common/cluster_version.h"
 #include "common/printable.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/books/directory_table.h"
@@ -58,12 +59,20 @@ Status ScanFeed(const ReadView& view, const v1::Books& books, uint64_t after, co
                        after);
 }
 
+// rsync, editors and browsers give such names to files that they will rename.
+bool IsTemporaryPath(std::string_view path) {
+  constexpr std::string_view kSuffixes[] = {".tmp",      ".part",       ".partial",
+                                            ".filepart", ".crdownload", "~"};
+  return path.starts_with('.') || path.find("/.") != std::string_view::npos ||
+         std::ranges::any_of(kSuffixes, [&](auto suffix) { return path.ends_with(suffix); });
+}
+
 // One reply.
 class FeedPage {
  public:
   FeedPage(const ReadView& view, const v1::ReadChangesRequest& request, const FeedScope& scope,
            v1::ReadChangesResponse& response)
-      : request_(request), scope_(scope), response_(response), present_(view) {}
+      : view_(view), request_(request), scope_(scope), response_(response), present_(view) {}
 
   // Returns false when the reply is full.
   bool Take(const v1::FeedBlock& block, uint64_t revision, size_t bytes) {
@@ -139,6 +148,8 @@ class FeedPage {
       if (found == then_.end() || way.size() == then_.size()) return std::nullopt;
       way.push_back(found->second);
       if (at == request_.inode()) break;
+      steps_ += static_cast<size_t>(request_.hidden_directories_size());
+      if (std::ranges::count(request_.hidden_directories(), at) > 0) return std::nullopt;
     }
     if (!WasInReach(*way.back())) return std::nullopt;
     Place place;
@@ -159,9 +170,22 @@ class FeedPage {
     return known->second ? &*known->second : nullptr;
   }
 
+  // A file that has lost the name since could not be read under it.
+  bool IsArrival(const v1::FeedEvent& event, const v1::Change& change) {
+    if (!event.is_complete()) return false;
+    if (change.kind() == v1::CHANGE_REMOVED || IsTemporaryPath(change.path())) return false;
+    steps_ += kStepsPerDirectory;
+    const auto entry = LoadEntry(view_, InodeId(event.directory()), event.name());
+    return entry && entry->inode() == event.inode();
+  }
+
   void Tell(const v1::FeedEvent& event, const v1::Time& time) {
     v1::Change change;
     if (!TellOfWatched(event, change) && !TellOfNames(event, change)) return;
+    if (response_.reports_arrivals() && IsArrival(event, change)) {
+      change.set_kind(v1::CHANGE_ARRIVED);
+      change.clear_from();
+    }
     const auto& only = request_.only();
     if (!only.empty() && std::ranges::find(only, change.kind()) == only.end()) return;
     change.set_revision(response_.through());
@@ -209,6 +233,7 @@ class FeedPage {
     return true;
   }
 
+  const ReadView& view_;
   const v1::ReadChangesRequest& request_;
   const FeedScope scope_;
   v1::ReadChangesResponse& response_;
@@ -245,6 +270,8 @@ Result<v1::ReadChangesResponse> ReadFeed(const ReadView& view,
   response.set_newest(books.revision());
   response.set_inode(request.inode());
   response.set_cluster_id(state.cluster_id());
+  response.set_reports_arrivals(state.cluster_version() >= kSharedHostsClusterVersion &&
+                                std::ranges::count(request.only(), v1::CHANGE_ARRIVED) > 0);
   RETURN_IF_ERROR(CheckIsKept(books, response.through()));
   FeedPage page(view, request, scope, response);
   const auto take = [&](const v1::FeedBlock& block, uint64_t before, size_t bytes) {

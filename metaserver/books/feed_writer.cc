@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "metaserver/books/name_rows.h"
+#include "metaserver/layers/file_layers.h"
 
 namespace cairn {
 namespace {
@@ -21,6 +23,16 @@ InodeSummary LastSummary(const ChangeSet& changes, InodeId inode) {
   const InodeSummary* summary = SummaryAfter(changes, inode);
   if (summary == nullptr) summary = SummaryBefore(changes, inode);
   return summary == nullptr ? InodeSummary() : *summary;
+}
+
+// A new file is complete if it is a clone, and a new directory is only about to be filled.
+bool IsComplete(const ChangeSet& changes, InodeId inode, const MetadataTransaction& txn) {
+  if (txn.state().cluster_version() < kSharedHostsClusterVersion) return false;
+  const uint32_t mode = LastSummary(changes, inode).mode;
+  if (S_ISDIR(mode)) return SummaryBefore(changes, inode) != nullptr;
+  const bool is_opened =
+      std::ranges::count(changes.uses, FileUse::Kind::kBeganWriting, &FileUse::kind) > 0;
+  return S_ISREG(mode) && !is_opened && !HasWriter(txn, inode).value_or(true);
 }
 
 }  // namespace
@@ -64,6 +76,7 @@ void FeedWriter::FollowNames(const ChangeSet& changes) {
   if (removed.empty()) kind = v1::CHANGE_CREATED;
   v1::FeedEvent& event =
       Add(kind, name.directory, name.name, name.inode, LastSummary(changes, name.inode));
+  if (!added.empty()) event.set_is_complete(IsComplete(changes, name.inode, txn_));
   if (added.empty() || removed.empty()) return;
   for (const NameChange& old : removed) {
     if (old.inode == name.inode) {
@@ -82,8 +95,19 @@ void FeedWriter::FollowNames(const ChangeSet& changes) {
 
 void FeedWriter::FollowEvent(const InodeEvent& event) {
   const InodeSummary& inode = event.summary;
+  // A put gives the file its name and reports it as written, which is one arrival.
+  if (event.kind == v1::CHANGE_WRITTEN && !block_.events().empty()) {
+    v1::FeedEvent& previous = *block_.mutable_events()->rbegin();
+    if (previous.inode() == event.inode.value) previous.clear_is_complete();
+  }
+  // The close of a file that a put has moved into place may follow, and is reported too.
+  const bool is_complete = event.kind == v1::CHANGE_WRITTEN &&
+                           txn_.state().cluster_version() >= kSharedHostsClusterVersion &&
+                           !HasWriter(txn_, event.inode).value_or(false);
   const auto add = [&](InodeId directory, const std::string& name) {
-    Update(event.inode, Add(event.kind, directory, name, event.inode, inode));
+    v1::FeedEvent& added = Add(event.kind, directory, name, event.inode, inode);
+    added.set_is_complete(is_complete);
+    Update(event.inode, added);
   };
   if (event.inode == kRootInode) return add(InodeId(), "");
   if (inode.holds_name) add(inode.parent, event.name);

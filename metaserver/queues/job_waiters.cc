@@ -19,8 +19,8 @@ uint64_t JobWaiters::CountReady(InodeId queue) const {
   return record ? CountJobs(*record, v1::JobRecord::READY) : kMostWaiters;  // They are to hear it.
 }
 
-Status JobWaiters::Wait(InodeId queue, uint32_t uid, Duration patience,
-                        std::function<void()> wake) {
+Status JobWaiters::Wait(InodeId queue, uint32_t uid, Duration patience, std::function<void()> wake,
+                        uint64_t seen_ready) {
   {
     absl::MutexLock lock(&mu_);
     if (is_stopped_) return {ErrorCode::kUnavailable, "the metaserver is stopping"};
@@ -35,7 +35,7 @@ Status JobWaiters::Wait(InodeId queue, uint32_t uid, Duration patience,
     lines_[queue].waiters.push_back({uid, clock_.Now() + patience, std::move(wake)});
   }
   tick_within_(kLookAtWaiters);
-  if (CountReady(queue) > 0) Wake(queue, 1);  // The job has come since the caller looked.
+  if (CountReady(queue) > seen_ready) Wake(queue, 1);  // The job has come since the caller looked.
   return OkStatus();
 }
 

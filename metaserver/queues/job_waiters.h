@@ -22,7 +22,9 @@ class JobWaiters {
       : state_(state), clock_(clock), tick_within_(std::move(tick_within)) {}
 
   // `wake` runs once, when a job may be ready or the time is over. kBusy: too many wait.
-  Status Wait(InodeId queue, uint32_t uid, Duration patience, std::function<void()> wake);
+  // `seen_ready` jobs were ready when the caller looked, and it may take none of them.
+  Status Wait(InodeId queue, uint32_t uid, Duration patience, std::function<void()> wake,
+              uint64_t seen_ready = 0);
   // Wakes those that came last, because they are the most likely to be alive.
   void Wake(InodeId queue, size_t count);
   // Wakes those whose time is over, and more for jobs that nobody has taken. Returns the time until

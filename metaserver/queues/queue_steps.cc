@@ -5,14 +5,18 @@
 #include <optional>
 #include <utility>
 
+#include "common/cluster_version.h"
+#include "common/mount_request.h"
 #include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/operations/locked_file.h"
+#include "metaserver/queues/job_access.h"
 #include "metaserver/queues/jobs.h"
 #include "metaserver/queues/queue_status.h"
 #include "metaserver/transactions/coordination_bug.h"
 #include "metaserver/transactions/steps.h"
 #include "metaserver/transactions/timers.h"
 #include "namespace/operations/new_entry.h"
+#include "namespace/operations/operations.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -131,11 +135,15 @@ Status RunTake(TransactionRun& run, const v1::Step& step, v1::StepResult& result
       CheckAccess(directory.attributes(), run.caller(), kMayRead | kMayWrite | kMayExecute)));
   RETURN_IF_ERROR(CheckNotFrozen(txn, directory));
   run.Hold(id);
-  ASSIGN_OR_RETURN(const InodeId inode, FindNextJob(txn, id, queue));
+  ASSIGN_OR_RETURN(const InodeId oldest, FindNextJob(txn, id, queue));
+  InodeId inode = oldest;
+  if (txn.state().cluster_version() >= kSharedHostsClusterVersion) {
+    ASSIGN_OR_RETURN(inode, FindJobFor(txn, directory.attributes(), queue, run.caller()));
+  }
   if (inode == InodeId()) return OkStatus();
   std::optional<v1::JobRecord> job = FindJob(txn, inode);
   if (!job) return Status::Error(ErrorCode::kCorruption, "job {} has no row", inode);
-  queue.set_head(job->position());
+  if (inode == oldest) queue.set_head(job->position());
   txn.Put(schema::QueueKey(id), queue);
 
   ASSIGN_OR_RETURN(const v1::InodeRecord file, LoadInode(txn, inode));
@@ -173,6 +181,30 @@ Status RunRelease(TransactionRun& run, const v1::Step& step, v1::StepResult&) {
   const v1::LockEntry own = run.OwnLock();
   return EndLocksOfStep(run, InodeId(step.inode()),
                         [&](const v1::LockEntry& lock) { return SameOwner(lock, own); });
+}
+
+// The worker need not hold the job: after a timeout, it may be a dead letter already.
+Status RunRecordFailure(TransactionRun& run, const v1::Step& step, v1::StepResult&) {
+  ASSIGN_OR_RETURN(const v1::InodeRecord directory, run.FindDirectory(step.path()));
+  const InodeId id(directory.attributes().inode());
+  RETURN_IF_ERROR(LoadQueue(run.txn(), id));
+  RETURN_IF_ERROR(AsSystemError(
+      CheckAccess(directory.attributes(), run.caller(), kMayRead | kMayWrite | kMayExecute)));
+  ASSIGN_OR_RETURN(const auto file, LoadRegularFile(run.txn(), InodeId(step.inode())));
+  ASSIGN_OR_RETURN(const auto dead, FindEntry(run.txn(), id, kDeadLetters));
+  const auto job = FindJob(run.txn(), InodeId(step.inode()));
+  const bool is_of_queue = job ? job->queue() == id.value : dead && file.parent() == dead->inode();
+  if (!is_of_queue || !MayTakeJob(directory.attributes(), file.attributes(), run.caller())) {
+    return {ErrorCode::kNotFound, "the queue has no such job for this worker"};
+  }
+  v1::Command command = run.NewCommand();
+  v1::SetXattrRequest& set = *command.mutable_set_xattr();
+  set.set_inode(step.inode());
+  set.set_name(kFailureAttribute);
+  set.set_value(step.data());
+  RETURN_IF_ERROR(SetXattr(command, run.txn()));
+  run.EndChange();
+  return OkStatus();
 }
 
 Status ExpireJob(TransactionRun& run, const v1::Step& step, v1::StepResult&) {

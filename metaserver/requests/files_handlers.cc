@@ -4,6 +4,7 @@
 #include "cairn/v1/files.pb.h"
 #include "metaserver/books/change_feed.h"
 #include "metaserver/books/usage.h"
+#include "metaserver/frozen/frozen_listing.h"
 #include "metaserver/quotas/quota_status.h"
 #include "metaserver/requests/pipeline.h"
 #include "metaserver/snapshots/snapshot_rows.h"
@@ -75,6 +76,14 @@ void HandleLocate(const HandlerParts& parts,
   found.ok() ? call.Reply(where) : call.Fail(found);
 }
 
+void HandleListFrozenTrees(
+    const HandlerParts& parts,
+    const PendingRequest<v1::ListFrozenTreesRequest, v1::ListFrozenTreesResponse>& call) {
+  const v1::Export* rule = call.principal().export_rule();
+  call.Finish(ListFrozenTrees(*parts.state.View(), call.request(),
+                              rule == nullptr ? kRootInode : InodeId(rule->inode())));
+}
+
 }  // namespace
 
 void RegisterFilesHandlers(RequestPipeline& pipeline) {
@@ -82,6 +91,7 @@ void RegisterFilesHandlers(RequestPipeline& pipeline) {
   pipeline.Serve(v1::FILES_GET_USAGE, Effect::kQuery, HandleGetUsage);
   pipeline.Serve(v1::FILES_GET_QUOTAS, Effect::kQuery, HandleGetQuotas);
   pipeline.Serve(v1::FILES_LOCATE, Effect::kQuery, HandleLocate);
+  pipeline.Serve(v1::FILES_LIST_FROZEN_TREES, Effect::kQuery, HandleListFrozenTrees);
 }
 
 }  // namespace cairn

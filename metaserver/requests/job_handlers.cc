@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/barriers.h"
 #include "common/cluster_version.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/jobs/job_target.h"
@@ -37,6 +38,11 @@ struct ClonePlace {
   std::optional<v1::InodeRecord> inode;
 };
 
+bool IsLiveSubdirectory(const ClonePlace& place) {
+  return place.directory != InodeId() && place.inode && IsDirectory(*place.inode) &&
+         !IsInSnapshot(InodeId(place.inode->attributes().inode()));
+}
+
 // Every inode on the way is added to `passed`.
 Result<ClonePlace> FollowClonePath(const ReadView& view, const v1::CloneRequest& request,
                                    std::string_view path, std::vector<InodeId>& passed) {
@@ -52,6 +58,8 @@ Result<ClonePlace> FollowClonePath(const ReadView& view, const v1::CloneRequest&
                   "there is no directory {}", Printable(place.name));
     }
     RETURN_IF_ERROR(CheckAccess(place.inode->attributes(), request.caller(), kMayExecute));
+    if (HasUnknownBarriers(request.barriers()) && IsLiveSubdirectory(place))
+      return Fail(UnknownMountsError(path));
     place = {InodeId(place.inode->attributes().inode()), std::string(name), std::nullopt};
     ASSIGN_OR_RETURN(const auto entry, FindEntry(view, place.directory, name));
     if (!entry) continue;
@@ -68,6 +76,11 @@ Status CheckNoMountBelow(const ReadView& view, const v1::CloneRequest& request,
                          const ClonePlace& place) {
   if (!place.inode || !IsDirectory(*place.inode)) return OkStatus();
   const InodeId top(place.inode->attributes().inode());
+  if (HasUnknownBarriers(request.barriers())) {
+    const bool has_subdirectories = !IsInSnapshot(top) && place.inode->attributes().links() > 2;
+    return has_subdirectories || IsLiveSubdirectory(place) ? UnknownMountsError(place.name)
+                                                           : OkStatus();
+  }
   for (const uint64_t barrier : request.barriers()) {
     const InodeId covered = InodeInSlot(SlotOf(top), LiveInodeOf(InodeId(barrier)));
     ASSIGN_OR_RETURN(const bool is_below, LiesInTree(view, covered, top));
@@ -140,7 +153,9 @@ Result<v1::TreeJobOrder> OrderOfClone(const ReadView& view, const v1::CloneReque
   order.set_inode(inode.value);
   order.set_replaces(request.replaces());
   order.set_without_entries(without_entries);
-  order.set_keeps_owners(request.is_restore() && IsOwner(attributes, request.caller()));
+  // Copies in another place would use up the quotas of users who may be unable to reach them.
+  order.set_keeps_owners(request.is_restore() && IsOwner(attributes, request.caller()) &&
+                         IsOriginalPlace(view, source, target));
   order.set_shown_source(request.shown_source().substr(0, kMostClonePathBytes));
   order.set_shown_target(request.shown_target().substr(0, kMostClonePathBytes));
   if (order.shown_source().empty()) order.set_shown_source(source_path);

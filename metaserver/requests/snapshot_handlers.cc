@@ -51,8 +51,26 @@ Status CheckCreateSnapshot(const ReadView& view, const CreateSnapshotCall& call)
   const v1::CreateSnapshotRequest& request = call.request();
   RETURN_IF_ERROR(CheckSnapshotRequest(view, request, 0));
   if (request.has_name()) RETURN_IF_ERROR(CheckSnapshotName(request.name()));
-  return CheckMayTakeSnapshot(view, InodeId(request.inode()), request.caller().uid(),
+  return CheckMayTakeSnapshot(view, InodeId(request.inode()), request.caller(),
                               call.principal().export_rule() != nullptr);
+}
+
+// Returns whether the caller is user 0, but not the cluster's administrator.
+template <typename Call>
+bool IsRestrictedRoot(const ReadView& view, const Call& call) {
+  const v1::Caller& caller = call.request().caller();
+  const Result<v1::StateRecord> state = LoadState(view);
+  return caller.uid() == 0 && (!IsRoot(caller) || call.principal().export_rule() != nullptr) &&
+         (!state || state->cluster_version() >= kSharedHostsClusterVersion);
+}
+
+// `made` is the origin of a snapshot, or a schedule.
+template <typename Call, typename Made>
+Status CheckNotOfAdministrator(const ReadView& view, const Call& call, const Made& made) {
+  if (made.uid() != 0 || made.is_restricted() || !IsRestrictedRoot(view, call)) return OkStatus();
+  return {ErrorCode::kPermission,
+          "it belongs to the administrator, so root cannot change it through an export or without "
+          "its capabilities"};
 }
 
 void HandleCreateSnapshot(const HandlerParts& parts, const CreateSnapshotCall& call) {
@@ -61,6 +79,7 @@ void HandleCreateSnapshot(const HandlerParts& parts, const CreateSnapshotCall& c
   v1::SnapshotOrigin origin;
   origin.set_name(call.request().name());
   origin.set_uid(call.request().caller().uid());
+  origin.set_is_restricted(IsRestrictedRoot(*parts.state.View(), call));
   origin.set_nonce(call.request().nonce());
   parts.snapshots.taker().Take(
       InodeId(call.request().inode()), std::move(origin),
@@ -115,6 +134,7 @@ Result<v1::SnapshotRow> FindSnapshotToRemove(const ReadView& view, const RemoveS
   RETURN_IF_ERROR(CheckSnapshotName(request.name()));
   ASSIGN_OR_RETURN(v1::SnapshotRow snapshot,
                    LoadShownSnapshot(view, InodeId(request.inode()), request.name()));
+  RETURN_IF_ERROR(CheckNotOfAdministrator(view, call, snapshot.origin()));
   const uint32_t taker = snapshot.origin().uid();
   if (IsRoot(request.caller()) || request.caller().uid() == taker) return snapshot;
   return Fail(ErrorCode::kPermission, "user {} has taken {}, and only that user or root removes it",
@@ -176,7 +196,8 @@ Status CheckScheduleRequest(const ReadView& view, const ScheduleCall& call) {
   const uint32_t uid = request.caller().uid();
   RETURN_IF_ERROR(CheckSnapshotRequest(view, request, 0));
   ASSIGN_OR_RETURN(const auto before, LoadRow<v1::SnapshotSchedule>(view, ScheduleKey(directory)));
-  if (before && uid != 0 && uid != before->uid()) {
+  if (before) RETURN_IF_ERROR(CheckNotOfAdministrator(view, call, *before));
+  if (before && !IsRoot(request.caller()) && uid != before->uid()) {
     return Status::Error(ErrorCode::kPermission,
                          "user {} has set the schedule, and only that user or root changes it",
                          before->uid());
@@ -185,11 +206,12 @@ Status CheckScheduleRequest(const ReadView& view, const ScheduleCall& call) {
   const bool is_of_export = call.principal().export_rule() != nullptr;
   // A user who has got a quota since can still prune. Each round checks the right to take more.
   if (!before || uid == 0) {
-    RETURN_IF_ERROR(CheckMayTakeSnapshot(view, directory, uid, is_of_export));
+    RETURN_IF_ERROR(CheckMayTakeSnapshot(view, directory, request.caller(), is_of_export));
   }
   if (!request.has_schedule()) return OkStatus();
   RETURN_IF_ERROR(CheckSchedule(request.schedule()));
-  if ((uid == 0 && !is_of_export) || request.schedule().every_seconds() >= kLeastSecondsOfUsers) {
+  if ((IsRoot(request.caller()) && !is_of_export) ||
+      request.schedule().every_seconds() >= kLeastSecondsOfUsers) {
     return OkStatus();
   }
   return {ErrorCode::kPermission, "only root schedules snapshots less than a minute apart"};
@@ -216,7 +238,7 @@ Result<v1::ScheduleSnapshotsResponse> CompleteSchedule(const ReadView& view,
   }
   v1::ScheduleSnapshotsResponse response;
   response.set_unkept_snapshots(static_cast<uint32_t>(ChooseToPrune(snapshots, schedule).size()));
-  response.set_trouble(CheckMayTakeSnapshot(view, directory, schedule.uid()).message());
+  response.set_trouble(CheckScheduleMayRun(view, directory, schedule).message());
   return response;
 }
 
@@ -231,6 +253,7 @@ void HandleScheduleSnapshots(const HandlerParts& parts, const ScheduleCall& call
   Result<v1::ScheduleSnapshotsResponse> response = v1::ScheduleSnapshotsResponse();
   if (request.has_schedule()) {
     *step.mutable_schedule() = request.schedule();
+    step.mutable_schedule()->set_is_restricted(IsRestrictedRoot(*parts.state.View(), call));
     response =
         CompleteSchedule(*parts.state.View(), request, parts.state.Now(), *step.mutable_schedule());
     if (!response) return call.Fail(response.error());

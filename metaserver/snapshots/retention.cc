@@ -94,7 +94,8 @@ std::string NameAfterTime(const v1::Time& time, const std::set<std::string>& tak
 bool IsOfSchedule(const v1::SnapshotRow& snapshot, const v1::SnapshotSchedule& schedule) {
   const v1::SnapshotOrigin& origin = snapshot.origin();
   return IsShown(snapshot) && origin.maker() == v1::SnapshotOrigin::SCHEDULE &&
-         (schedule.uid() == 0 || schedule.uid() == origin.uid());
+         (schedule.is_restricted() ? origin.is_restricted()
+                                   : schedule.uid() == 0 || schedule.uid() == origin.uid());
 }
 
 std::vector<v1::SnapshotRow> ChooseToPrune(const std::vector<v1::SnapshotRow>& snapshots,

@@ -96,8 +96,7 @@ void Schedules::RunWaiting() {
 
 // The directory may have got another owner or a quota since the schedule was set.
 Status Schedules::CheckMayRun(const Round& round) const {
-  RETURN_IF_ERROR(
-      CheckMayTakeSnapshot(*parts_.state.View(), round.directory, round.schedule.uid()));
+  RETURN_IF_ERROR(CheckScheduleMayRun(*parts_.state.View(), round.directory, round.schedule));
   const Result<ClusterSpace::Space> space = parts_.space.CurrentSpace();
   if (!space || space->available_bytes >= space->total_bytes / 100 * kLeastFreePercent) {
     return OkStatus();
@@ -114,6 +113,7 @@ void Schedules::Run(const Round& round) {
   v1::SnapshotOrigin origin;
   origin.set_maker(v1::SnapshotOrigin::SCHEDULE);
   origin.set_uid(round.schedule.uid());
+  origin.set_is_restricted(round.schedule.is_restricted());
   taker_.Take(round.directory, origin, [this, round](const Result<v1::SnapshotRow>& taken) {
     Prune(round, internal::StatusOf(taken));
   });

@@ -31,6 +31,7 @@ void Coordination::Start() {
 
 void Coordination::Stop() {
   thread_.Stop();
+  freeze_check_.Stop();
   waiters_.Stop();
 }
 

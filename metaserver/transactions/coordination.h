@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/periodic_thread.h"
+#include "metaserver/frozen/freeze_check.h"
 #include "metaserver/frozen/freshness.h"
 #include "metaserver/queues/job_waiters.h"
 #include "metaserver/transactions/expirer.h"
@@ -20,6 +21,7 @@ class Coordination {
   Transactor& transactor() { return transactor_; }
   JobWaiters& waiters() { return waiters_; }
   Freshness& freshness() { return freshness_; }
+  FreezeCheck& freeze_check() { return freeze_check_; }
 
   // Without the thread, as in tests, somebody else has to call RunOnce().
   void Start();
@@ -39,6 +41,7 @@ class Coordination {
   Expirer expirer_;
   JobWaiters waiters_;
   Freshness freshness_;
+  FreezeCheck freeze_check_{state_};
   // These are confined to the applying thread, and are of the batch that views do not show yet.
   bool is_restoring_ = false;
   std::vector<TimerChange> timers_;

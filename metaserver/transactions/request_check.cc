@@ -3,6 +3,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "common/barriers.h"
 #include "common/ids.h"
 #include "common/printable.h"
 #include "namespace/limits.h"
@@ -55,7 +56,8 @@ Status CheckPutStep(const v1::Step& step) {
 
 Status CheckStepFields(const v1::TransactRequest& request, const v1::Step& step) {
   const v1::Step::Kind kind = step.kind();
-  if (kind <= v1::Step::NONE || kind >= v1::Step::EXPIRE) return Malformed("there is no such step");
+  if (kind == v1::Step::NONE || kind == v1::Step::EXPIRE || !v1::Step::Kind_IsValid(kind))
+    return Malformed("there is no such step");
   if (step.data().size() > kMaxInlineBytes) {
     return Status::Error(ErrorCode::kTooLarge, "{} bytes are more than the {} of a step",
                          step.data().size(), kMaxInlineBytes);
@@ -107,6 +109,28 @@ Status CheckCondition(const v1::Condition& condition, size_t& name_count) {
   return CheckRelativePath(condition.path(), name_count);
 }
 
+// No mount can lie on a directory that the transaction itself makes.
+Status CheckStaysInDirectory(const v1::TransactRequest& request) {
+  std::set<std::string_view> made;
+  const auto check = [&](std::string_view path, bool enters_last) {
+    const std::vector<std::string_view> names = NamesOnPath(path);
+    const bool stays = names.size() <= (enters_last ? 0 : 1) || made.contains(names.front());
+    return stays ? OkStatus() : UnknownMountsError(path);
+  };
+  for (const v1::Condition& each : request.conditions()) RETURN_IF_ERROR(check(each.path(), false));
+  for (const v1::Step& step : request.steps()) {
+    const bool is_of_directory =
+        step.kind() >= v1::Step::MAKE_QUEUE && step.kind() != v1::Step::EXTEND;
+    const bool ends_in_directory = step.path().ends_with('/') || step.path().ends_with("/.");
+    RETURN_IF_ERROR(
+        check(step.path(), is_of_directory || (step.is_sequential() && ends_in_directory)));
+    RETURN_IF_ERROR(check(step.source(), false));
+    if (step.kind() == v1::Step::MKDIR) made.insert(step.path());
+    if (step.kind() == v1::Step::RENAME || step.kind() == v1::Step::EXCHANGE) made.clear();
+  }
+  return OkStatus();
+}
+
 Status ErrorOfPart(std::string_view part, int index, const std::string& kind, std::string_view path,
                    const Status& error) {
   return Status::Error(error.code(), "{} {} ({} {}): {}", part, index + 1,
@@ -155,7 +179,7 @@ Status CheckTransaction(const v1::TransactRequest& request) {
     const Status checked = CheckStep(request, request.steps(i), changed, name_count);
     if (!checked.ok()) return ErrorOfStep(i, request.steps(i), checked);
   }
-  return OkStatus();
+  return HasUnknownBarriers(request.barriers()) ? CheckStaysInDirectory(request) : OkStatus();
 }
 
 }  // namespace cairn

@@ -25,6 +25,7 @@ Status RunMakeQueue(TransactionRun& run, const v1::Step& step, v1::StepResult& r
 Status RunTake(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 Status RunExtend(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 Status RunRelease(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
+Status RunRecordFailure(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 Status ExpireJob(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 
 // These are in frozen/freeze_steps.cc.

@@ -37,6 +37,7 @@ StepFunction FunctionOfStep(const v1::Step& step) {
     case v1::Step::TAKE:       return RunTake;
     case v1::Step::EXTEND:     return RunExtend;
     case v1::Step::RELEASE:    return RunRelease;
+    case v1::Step::RECORD_FAILURE: return RunRecordFailure;
     case v1::Step::FREEZE:     return RunFreeze;
     case v1::Step::THAW:       return RunThaw;
     case v1::Step::EXPIRE:     return FunctionOfTimer(step.timer());

@@ -32,6 +32,11 @@ Status CheckServesTrash(const ReadView& view) {
   return CheckHasTrash(state);
 }
 
+template <typename Call>
+TrashReader ReaderFor(const ReadView& view, const Call& call) {
+  return TrashReader(view, call.request(), call.principal().export_rule() != nullptr);
+}
+
 // Runs `go` once the rows have every removal at the path that has returned on any mount.
 template <typename Call>
 void AfterRemovalsAt(const HandlerParts& parts, const Call& call, std::string_view path,
@@ -48,7 +53,7 @@ void AfterRemovalsAt(const HandlerParts& parts, const Call& call, std::string_vi
 void ListTrashPage(const HandlerParts& parts, const ListTrashCall& call) {
   const std::unique_ptr<ReadView> view = parts.state.View();
   if (const Status serves = CheckServesTrash(*view); !serves.ok()) return call.Fail(serves);
-  call.Finish(TrashReader(*view, call.request()).List(call.request(), parts.state.Now()));
+  call.Finish(ReaderFor(*view, call).List(call.request(), parts.state.Now()));
 }
 
 void HandleListTrash(const HandlerParts& parts, const ListTrashCall& call) {
@@ -65,7 +70,7 @@ void EmptyTrashPage(const HandlerParts& parts, const EmptyTrashCall& call) {
   v1::Command command;
   v1::TrashCommand::Erase& erase = *command.mutable_trash()->mutable_erase();
   const Result<v1::EmptyTrashResponse> page =
-      TrashReader(*view, call.request()).PlanEmptying(call.request(), parts.state.Now(), erase);
+      ReaderFor(*view, call).PlanEmptying(call.request(), parts.state.Now(), erase);
   if (!page || erase.entries().empty()) return call.Finish(page);
   parts.proposer.Propose(std::move(command), [call, page = *page](const auto& outcome) {
     if (!outcome) return call.Fail(outcome.error());
@@ -155,7 +160,8 @@ void RestoreFromTrash(const HandlerParts& parts, const RestoreTrashCall& call, b
   const std::unique_ptr<ReadView> view = parts.state.View();
   if (const auto earlier = FindEarlierRestore(*view, call.request())) return answer(*earlier);
   Result<TrashRestorePlan> plan = PlanTrashRestore(
-      *view, call.request(), parts.snapshots.parts().eras->Reached(Eras::Stage::kFlushed));
+      *view, call.request(), parts.snapshots.parts().eras->Reached(Eras::Stage::kFlushed),
+      call.principal().export_rule() != nullptr);
   if (!plan) return call.Fail(plan.error());
   if (plan->needs_era && !has_new_era) return SyncEraForRestore(parts, call);
   if (const v1::Export* rule = call.principal().export_rule()) {

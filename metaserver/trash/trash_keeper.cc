@@ -7,6 +7,7 @@
 #include "metaserver/snapshots/kept_settings.h"
 #include "metaserver/transactions/lives.h"
 #include "metaserver/transactions/timers.h"
+#include "metaserver/trash/moved_trash.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {
@@ -35,7 +36,12 @@ void TrashKeeper::BeforeInodeChanges(const v1::InodeRecord* stored, v1::InodeRec
   const bool may_keep = IsTrashInUse(trash()) || command_.tree_job().is_in_place();
   if (stored == nullptr || (!may_keep && trash().sums().entries() == 0)) return;
   if (!IsDirectory(*stored)) return FollowFile(*stored, next);
-  if (next == nullptr) FollowDirectory(*stored);
+  if (next == nullptr) return FollowDirectory(*stored);
+  // A job moves only new trees, and old ones beside their former place.
+  if (next->parent() != stored->parent() && trash().sums().entries() > 0 &&
+      !command_.has_tree_job() && txn_.state().cluster_version() >= kSharedHostsClusterVersion) {
+    HideTrashOfMoved(txn_, InodeId(stored->parent()), trash().last_entry(), *next);
+  }
 }
 
 void TrashKeeper::FollowRetention(const v1::InodeRecord* stored, const v1::InodeRecord* next) {

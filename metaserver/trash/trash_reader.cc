@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/strip.h"
+#include "common/barriers.h"
 #include "common/database_files.h"
 #include "common/printable.h"
 #include "metaserver/layers/file_layers.h"
@@ -79,7 +80,8 @@ Result<std::vector<TrashReader::Directory>> TrashReader::FindDirectories(
   // At the top of a mount, no path leads to these.
   for (Directory& origin : FindOriginsOf(base_)) {
     const auto removed = FindTrashedInode(view_, origin.inode);
-    if (removed && removed->inode().name() == base.name()) found.push_back(std::move(origin));
+    if (removed && removed->inode().name() == base.name() && base.trash_hidden_from_exports() == 0)
+      found.push_back(std::move(origin));
   }
   for (const std::string_view name : NamesOnPath(path)) {
     RETURN_IF_ERROR(CheckName(name));
@@ -120,6 +122,7 @@ Status TrashReader::AddDirectories(const Directory& parent, std::string_view nam
     return Status::Error(ErrorCode::kCrossDevice, "another mount lies on {}", Printable(name));
   }
   if (live && S_ISDIR(live->mode())) {
+    if (HasUnknownBarriers(barriers_)) return UnknownMountsError(name);
     ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadDirectory(view_, InodeId(live->inode())));
     found.push_back({InodeId(live->inode()), record.attributes(), true});
   }
@@ -128,7 +131,8 @@ Status TrashReader::AddDirectories(const Directory& parent, std::string_view nam
   for (auto entry = row.entries().rbegin(); entry != row.entries().rend(); ++entry) {
     const InodeId inode(entry->inode());
     const auto kept = S_ISDIR(entry->mode()) ? FindTrashedInode(view_, inode) : std::nullopt;
-    if (kept) found.push_back({inode, kept->inode().attributes(), false});
+    if (kept && visibility_.Shows(parent.inode, *entry))
+      found.push_back({inode, kept->inode().attributes(), false});
   }
   return OkStatus();
 }
@@ -197,8 +201,9 @@ const TrashReader::Place* TrashReader::FindPlace(InodeId directory) {
     const bool is_live = record.has_value();
     if (!is_live) record = FindTrashedInode(view_, at).value_or(v1::TrashedInode()).inode();
     if (!IsDirectory(*record)) return nullptr;
-    const bool is_open =
-        MayList({at, record->attributes()}) && std::ranges::count(barriers_, at.value) == 0;
+    const bool is_open = MayList({at, record->attributes()}) &&
+                         std::ranges::count(barriers_, at.value) == 0 &&
+                         !(is_live && HasUnknownBarriers(barriers_));
     way.push_back({at, record->name(), is_live, is_open});
     at = InodeId(record->parent());
   }
@@ -386,6 +391,7 @@ Result<v1::ListTrashResponse> TrashReader::List(const v1::ListTrashRequest& requ
   const auto add = [&](InodeId directory, const Place& place, const NameInTrash& name) {
     for (auto entry = name.row.entries().rbegin(); entry != name.row.entries().rend(); ++entry) {
       if (entry->is_purged() && !request.is_complete()) continue;
+      if (!visibility_.Shows(directory, *entry)) continue;
       const InodeId inode(entry->inode());
       if (request.only_written() && !HasWriter(view_, inode).value_or(false) &&
           !IsOpenDatabase(view_, inode)) {
@@ -410,7 +416,7 @@ Result<v1::EmptyTrashResponse> TrashReader::PlanEmptying(const v1::EmptyTrashReq
   const auto add = [&](InodeId directory, const Place&, const NameInTrash& name) {
     for (const v1::TrashEntry& entry : name.row.entries()) {
       const uint64_t age_ms = now_ms - std::min(now_ms, entry.removed_ms());
-      if (age_ms / 1000 < request.older_seconds()) continue;
+      if (age_ms / 1000 < request.older_seconds() || !visibility_.Shows(directory, entry)) continue;
       const bool is_needed = restores.MayNeed(entry);
       if (is_needed) response.set_restoring(response.restoring() + 1);
       if (is_needed || !MayRestore(entry, caller_) ||

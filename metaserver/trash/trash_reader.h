@@ -11,6 +11,7 @@
 
 #include "absl/container/node_hash_map.h"
 #include "cairn/v1/trash.pb.h"
+#include "metaserver/trash/moved_trash.h"
 #include "metaserver/trash/trash_rows.h"
 
 namespace cairn {
@@ -27,11 +28,12 @@ class TrashReader {
 
   // The request has `inode`, `caller` and `barriers`.
   template <typename Request>
-  TrashReader(const ReadView& view, const Request& request)
+  TrashReader(const ReadView& view, const Request& request, bool is_of_export = false)
       : view_(view),
         base_(request.inode()),
         caller_(request.caller()),
-        barriers_(request.barriers()) {}
+        barriers_(request.barriers()),
+        visibility_(view, caller_, is_of_export) {}
 
   // Returns at least one of the directories that the path leads to, or has led to. The live one
   // comes first, and then the newest. kNotFound, kAccessDenied and kCrossDevice say why none does.
@@ -39,6 +41,7 @@ class TrashReader {
   // Follows the path as far as the caller can, and returns whether that is its end.
   std::pair<InodeId, bool> FindLastLiveDirectory(std::string_view path) const;
   bool MayList(const Directory& directory) const;
+  const TrashVisibility& visibility() const { return visibility_; }
 
   // These two return one page. kInvalidArgument: the cursor is none of theirs.
   Result<v1::ListTrashResponse> List(const v1::ListTrashRequest& request, const v1::Time& now);
@@ -87,6 +90,7 @@ class TrashReader {
   const InodeId base_;
   const v1::Caller& caller_;
   const Barriers& barriers_;
+  const TrashVisibility visibility_;
   std::set<InodeId> tops_;
   std::set<std::string> seen_deletions_;
   absl::node_hash_map<InodeId, std::optional<Place>> places_;

@@ -103,6 +103,7 @@ class TrashSource final : public TreeSource {
   const ReadView& view_;
   const v1::TreeJobOrder order_;
   const v1::TrashSelection selection_;
+  const TrashVisibility visibility_{view_, order_.caller(), order_.export_serial() != 0};
   std::optional<v1::TrashEntry> top_;
 };
 
@@ -170,7 +171,7 @@ Result<SourceEntry> TrashSource::Top() {
 // Whoever may restore a directory also gets what its remover has removed inside it.
 const v1::TrashEntry* TrashSource::Choose(InodeId parent, const v1::TrashedName& row) const {
   for (auto entry = row.entries().rbegin(); entry != row.entries().rend(); ++entry) {
-    if (!FitsSelection(selection_, *entry)) continue;
+    if (!FitsSelection(selection_, *entry) || !visibility_.Shows(parent, *entry)) continue;
     const bool went_with_top = top_ ? entry->remover() == top_->remover()
                                     : selection_.has_remover() && parent != directory();
     if (went_with_top || MayRestoreFrom(view_, parent, *entry, order_.caller())) return &*entry;
@@ -319,6 +320,7 @@ Result<FoundTrashEntry> FindEntryToRestore(const ReadView& view, const TrashRead
   for (const TrashReader::Directory& directory : directories) {
     const v1::TrashedName row = FindTrashedName(view, directory.inode, name);
     for (const v1::TrashEntry& entry : row.entries()) {
+      if (!reader.visibility().Shows(directory.inode, entry)) continue;
       const bool is_meant = request.id() == 0 || request.id() == entry.id();
       if (is_meant && entry.id() > newest.entry.id()) newest = {directory.inode, entry};
     }
@@ -413,6 +415,9 @@ Status PlanTrashEntry(const ReadView& view, const TrashReader& reader,
   plan.order.set_name(std::string(name));
   plan.order.set_guessed_inodes(1 + entry.names_inside());
   ASSIGN_OR_RETURN(const InodeToRestore top, LoadInodeToRestore(view, entry));
+  // The entry of a live file stays, so its copies could use up the quota of another user.
+  if (top.is_live && request.source() != request.target())
+    plan.order.set_keeps_owners(entry.uid() == request.caller().uid());
   ASSIGN_OR_RETURN(const auto taken, FindEntry(view, target.inode, name));
   plan.needs_era =
       !taken && (S_ISDIR(entry.mode()) || !IsAtRest(view, top, selection.synced_era()));
@@ -423,7 +428,7 @@ Status PlanTrashEntry(const ReadView& view, const TrashReader& reader,
 
 Result<TrashRestorePlan> PlanTrashRestore(const ReadView& view,
                                           const v1::RestoreTrashRequest& request,
-                                          uint64_t synced_era) {
+                                          uint64_t synced_era, bool is_of_export) {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   v1::TrashSelection selection;
   selection.set_last_entry(state.books().trash().last_entry());
@@ -431,7 +436,8 @@ Result<TrashRestorePlan> PlanTrashRestore(const ReadView& view,
   selection.set_first_inode(state.next_inode());
   if (request.has_filter()) RETURN_IF_ERROR(AdoptFilter(request, state, selection));
   TrashRestorePlan plan;
-  const TrashReader reader(view, request);
+  plan.order.set_keeps_owners(true);
+  const TrashReader reader(view, request, is_of_export);
   RETURN_IF_ERROR(request.is_merge() ? PlanTrashMerge(view, reader, request, selection, plan)
                                      : PlanTrashEntry(view, reader, request, selection, plan));
   // A new leader may not know yet of the era that an earlier merge has had synced.
@@ -441,7 +447,6 @@ Result<TrashRestorePlan> PlanTrashRestore(const ReadView& view,
   *order.mutable_caller() = request.caller();
   order.set_nonce(request.nonce());
   order.set_trash(selection.SerializeAsString());
-  order.set_keeps_owners(true);
   if (RecordsDeletions(state)) order.set_planned_inodes(request.planned_inodes());
   order.set_relinks(state.cluster_version() >= kInPlaceRestoreClusterVersion &&
                     request.source() == request.target());

@@ -20,7 +20,7 @@ struct TrashRestorePlan {
 // Checks that the caller may see and restore the entry. The job checks the target.
 Result<TrashRestorePlan> PlanTrashRestore(const ReadView& view,
                                           const v1::RestoreTrashRequest& request,
-                                          uint64_t synced_era);
+                                          uint64_t synced_era, bool is_of_export = false);
 
 // Once the result has appeared, the source erases the entries that it has restored.
 Result<std::unique_ptr<TreeSource>> OpenTrashSource(const v1::TreeJobOrder& order,

@@ -136,6 +136,7 @@ inline constexpr std::string_view kFencePrefix = "f";
 inline constexpr std::string_view kDelegationPrefix = "w";
 inline constexpr std::string_view kTreeSumsPrefix = "U";
 inline constexpr std::string_view kOwnerSumsPrefix = "A";
+inline constexpr std::string_view kNamePrefix = "N";
 inline constexpr std::string_view kFeedPrefix = "F";
 inline constexpr std::string_view kQuotaPrefix = "Q";
 inline constexpr std::string_view kLifePrefix = "D";
