@@ -23,6 +23,7 @@ cairn_library(cairn_client
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc cache_limits.cc
           chunks/hedged_read.cc chunks/read_balancer.cc chunks/chunk_client_write.cc
           chunks/send_pacer.cc chunks/send_queue.cc chunks/send_scheduler.cc chunks/send_window.cc
+          mapped_holes.cc metadata/user_threads.cc
           chunks/own_host.cc metadata/file_calls.cc metadata/allowances.cc metadata/quota_calls.cc
           metadata/call_requests.cc
           metadata/transactions.cc unleased/peek_cache.cc unleased/peek_channel.cc

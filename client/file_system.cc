@@ -15,6 +15,7 @@
 #include "client/file_reopener.h"
 #include "client/inode_pins.h"
 #include "client/locks/lock_manager.h"
+#include "client/mapped_holes.h"
 #include "client/metadata/conversions.h"
 #include "client/metadata/event_listener.h"
 #include "client/metadata/file_calls.h"
@@ -22,10 +23,12 @@
 #include "client/metadata/transactions.h"
 #include "client/metadata_operations.h"
 #include "client/range_operations.h"
+#include "client/unleased/feed_lag.h"
 #include "client/unleased/unleased_names.h"
 #include "client/unleased/unleased_opens.h"
 #include "client/write_back.h"
 #include "common/cancellation.h"
+#include "common/cluster_version.h"
 #include "common/hash.h"
 #include "common/host_memory.h"
 #include "common/logging.h"
@@ -290,6 +293,21 @@ class Mount final : public MountedFileSystem {
   LostFiles PeekLosses(uint32_t uid, InodeId inode) override {
     return session_.losses().PeekBelow(uid, inode);
   }
+  Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout) override {
+    return write_back_.SyncWritten(files, timeout);
+  }
+  Status SyncAtOrBelow(InodeId inode, Duration timeout) override {
+    return write_back_.SyncAtOrBelow(inode, timeout);
+  }
+  uint64_t LastLoss() override { return session_.losses().newest(); }
+  bool IsSettled(InodeId inode) override { return write_back_.IsSettled(inode); }
+  Status AdmitMappedPages(const FileRange& range,
+                          const std::function<bool()>& may_be_fault) override {
+    if (!session_.allowances().any() || range.file->session == kUnleased) return OkStatus();
+    const OpenFilePtr handle = reopener_.Newest(range.file);
+    return ChargeMappedHoles(parts_, FileHandle::Of(handle).file(),
+                             {range.offset, range.offset + range.length}, may_be_fault);
+  }
   void End() override {
     std::call_once(end_once_, [this] { EndSession(); });
   }
@@ -305,15 +323,18 @@ class Mount final : public MountedFileSystem {
     const auto admit = [&] { return internal::StatusOf(parts_.Admit(who)); };
     const auto finish = [this, method, done](Result<std::string> reply) {
       if (method == v1::FILES_REMOVE_SNAPSHOT) near_full_.NoteRelease();
+      if (method == v1::FILES_READ_CHANGES && reply && MayLag()) {
+        return pool_.RunAfter(feed_lag_.DelayOf(*reply), [done, reply] { done(reply); });
+      }
       done(std::move(reply));
     };
-    file_calls_.Call(*channels_, static_cast<v1::Method>(method), ToCaller(who), origin, request,
-                     admit, finish);
+    file_calls_.Call(*channels_, static_cast<v1::Method>(method), ToCaller(ForClusterVersion(who)),
+                     origin, request, admit, finish);
   }
   Result<std::string> Transact(const Identity& who, const TransactionOrigin& origin,
                                std::string_view request) override {
     if (MayLag()) return Fail(ErrorCode::kReadOnly, "a mount that lags runs no transactions");
-    return transactions_.Run(who, origin, request,
+    return transactions_.Run(ForClusterVersion(who), origin, request,
                              [&] { return internal::StatusOf(parts_.Admit(who)); });
   }
   void EndTransactions(uint64_t owner) override { transactions_.EndOwner(owner); }
@@ -339,6 +360,10 @@ class Mount final : public MountedFileSystem {
   std::invoke_result_t<Call, FileHandle&> RunLeased(const OpenFilePtr& file, const Call& call) {
     ASSIGN_OR_RETURN(const OpenFilePtr leased, unleased_opens_.Leased(file));
     return reopener_.Run(leased, call);
+  }
+  Identity ForClusterVersion(Identity who) const {
+    who.is_unprivileged &= session_.cluster_version() >= kSharedHostsClusterVersion;
+    return who;
   }
   // The kernel is about to get these attributes, and with them uses the pages that it has.
   Result<Entry> Shown(Result<Entry> entry);
@@ -432,6 +457,7 @@ class Mount final : public MountedFileSystem {
                       [this](InodeId inode) { return files_.Find(inode) != nullptr; }},
                      Lags(options_) ? limits_.metadata_bytes : limits_.metadata_bytes / 2,
                      [this] { unleased_opens_.LeaseAllThawed(); }};
+  FeedLag feed_lag_{clock_, peeked_.MaxLag()};
   UnleasedNames unleased_names_{peeked_};
   UnleasedOpens unleased_opens_{
       {peeked_, map_, read_context_, kernel_, std::bind_front(&Mount::OpenLeased, this)}};

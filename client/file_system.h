@@ -36,6 +36,7 @@ struct Identity {
   std::function<Status()> check_change = nullptr;
   bool keeps_access_time = false;  // It lists a directory that it has opened with O_NOATIME.
   std::optional<v1::Deletion> deletion{};  // For calls that may remove a name.
+  bool is_unprivileged = false;  // User 0 without capabilities. Set only for calls of Files.
 };
 
 // Decides when a read updates st_atime.
@@ -140,6 +141,8 @@ struct CallOrigin {
   bool may_change = false;
   // It returns the inodes to which no path of the request may lead.
   std::function<Result<std::vector<uint64_t>>()> find_barriers;
+  // Returns those of the barriers that no mount of the caller shows.
+  std::function<Result<std::vector<uint64_t>>()> find_hidden = nullptr;
 };
 
 // One open file. Released by MountedFileSystem::Release. It outlasts a session that ended because
@@ -198,6 +201,13 @@ struct LostFiles {
   uint64_t count = 0;
   Status error;                    // This is the cause of the first loss.
   std::vector<std::string> paths;  // These name the first few, and are printable.
+};
+
+// The mount's losses are numbered from 1.
+struct WrittenFiles {
+  std::vector<InodeId> inodes;  // Sorted.
+  uint64_t last_earlier_loss = 0;
+  bool includes_all = false;  // It stands for all files of the mount.
 };
 
 class FileLocks;
@@ -361,6 +371,21 @@ class MountedFileSystem {
   virtual LostFiles TakeLosses(uint32_t /*uid*/, InodeId /*inode*/) { return {}; }
   // Returns the same, and leaves it for the next call.
   virtual LostFiles PeekLosses(uint32_t /*uid*/, InodeId /*inode*/) { return {}; }
+  // These two wait for no other files. The first returns all losses since the given one, to every
+  // caller, and after the second TakeLosses() must follow.
+  virtual Result<LostFiles> SyncWritten(const WrittenFiles& /*files*/, Duration /*timeout*/) {
+    return LostFiles();
+  }
+  virtual Status SyncAtOrBelow(InodeId /*inode*/, Duration /*timeout*/) { return OkStatus(); }
+  virtual uint64_t LastLoss() { return 0; }
+  // Returns whether the file is closed and on disk, and has lost nothing.
+  virtual bool IsSettled(InodeId /*inode*/) { return true; }
+  // Returns kQuotaExceeded if the range has holes that a mapping could not fill within the quotas.
+  // `may_be_fault` is called only if that is in question, and nothing is checked if it says no.
+  virtual Status AdmitMappedPages(const FileRange& /*range*/,
+                                  const std::function<bool()>& /*may_be_fault*/) {
+    return OkStatus();
+  }
   // Reports what is not written by now as lost, and closes the session. It takes some seconds at
   // most, even while other calls wait, and every later call fails.
   virtual void End() {}

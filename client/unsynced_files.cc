@@ -58,11 +58,12 @@ void UnsyncedFiles::Erase(Files::iterator file) {
   files_.erase(file);
 }
 
-std::vector<UnsyncedFiles::File> UnsyncedFiles::All() const {
+std::vector<UnsyncedFiles::File> UnsyncedFiles::All(const FileFilter& filter) const {
   absl::MutexLock lock(&mu_);
   std::vector<File> all;
-  all.reserve(files_.size());
-  for (const auto& [inode, file] : files_) all.push_back(file);
+  for (const auto& [inode, file] : files_) {
+    if (filter(inode)) all.push_back(file);
+  }
   return all;
 }
 

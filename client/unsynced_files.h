@@ -15,6 +15,11 @@
 namespace cairn::client {
 
 using FileWriterPtr = std::shared_ptr<FileWriter>;
+using FileFilter = std::function<bool(InodeId)>;
+
+inline bool EveryFile(InodeId /*inode*/) {
+  return true;
+}
 
 // It forgets no file to save memory: WriteBack syncs the oldest instead. Thread-safe. Its lock
 // comes after that of FileTable, and before that of a FileWriter.
@@ -44,7 +49,7 @@ class UnsyncedFiles {
   void OnSynced(const File& file);
   void Forget(InodeId inode);
 
-  std::vector<File> All() const;
+  std::vector<File> All(const FileFilter& filter = EveryFile) const;
   std::vector<File> Below(InodeId directory) const;
   bool Contains(InodeId inode) const;
   size_t size() const;

@@ -46,9 +46,11 @@ std::vector<FileStatePtr> WriteBack::MappableFiles() const {
   return files;
 }
 
-Status WriteBack::WritePages(Deadline deadline) {
+Status WriteBack::WritePages(Deadline deadline, const FileFilter& filter) {
   std::vector<KernelPagesPtr> mapped;
-  for (const FileStatePtr& file : MappableFiles()) mapped.push_back(file->pages());
+  for (const FileStatePtr& file : MappableFiles()) {
+    if (filter(file->id())) mapped.push_back(file->pages());
+  }
   if (mapped.empty()) return OkStatus();
   struct Outcome {
     bool written = false;
@@ -64,7 +66,7 @@ Status WriteBack::WritePages(Deadline deadline) {
 }
 
 Status WriteBack::WriteLastPages(Deadline deadline) {
-  Status written = WritePages(deadline);
+  Status written = WritePages(deadline, EveryFile);
   if (written.ok()) return written;
   const Status dropped(ErrorCode::kIoError,
                        "the mount ended while the kernel may still have had changed pages");
@@ -75,24 +77,24 @@ Status WriteBack::WriteLastPages(Deadline deadline) {
   return written;
 }
 
-Status WriteBack::SyncAll(Deadline deadline) {
-  if (!WritePages(HalfwayTo(deadline)).ok()) {
+Status WriteBack::SyncAll(Deadline deadline, const FileFilter& filter) {
+  if (!WritePages(HalfwayTo(deadline), filter).ok()) {
     // Pages that are stuck must not use up the time of the other files.
-    std::ignore = SyncAccepted(HalfwayTo(deadline));
-    RETURN_IF_ERROR(WritePages(deadline));
+    std::ignore = SyncAccepted(HalfwayTo(deadline), filter);
+    RETURN_IF_ERROR(WritePages(deadline, filter));
   }
-  return SyncAccepted(deadline);
+  return SyncAccepted(deadline, filter);
 }
 
-Status WriteBack::SyncAccepted(Deadline deadline) {
+Status WriteBack::SyncAccepted(Deadline deadline, const FileFilter& filter) {
   // The active files come first, so that one that is closed meanwhile is not missed. Idle ones are
   // listed as unsynced, unless they were given up.
   absl::flat_hash_map<FileWriter*, File> by_writer;
   for (const FileStatePtr& file : mount_.files.Active()) {
     FileWriter& writer = file->writer();
-    if (writer.NeedsSync()) by_writer[&writer] = File::Now(writer);
+    if (writer.NeedsSync() && filter(file->id())) by_writer[&writer] = File::Now(writer);
   }
-  for (const File& file : unsynced_.All()) by_writer[file.writer.get()] = file;
+  for (const File& file : unsynced_.All(filter)) by_writer[file.writer.get()] = file;
   std::vector<File> files;
   files.reserve(by_writer.size());
   for (auto& [writer, file] : by_writer) files.push_back(std::move(file));
@@ -101,24 +103,54 @@ Status WriteBack::SyncAccepted(Deadline deadline) {
   return status;
 }
 
+// A job, or a database that syncs its directory, should not wait behind another program's copy.
+void WriteBack::HurryIfFew(const std::vector<FileWriterPtr>& files) {
+  constexpr size_t kMaxHurriedFiles = 16;
+  if (files.size() > kMaxHurriedFiles) return;
+  for (const FileWriterPtr& file : files) mount_.chunks.scheduler().Hurry(file->id());
+}
+
+Result<LostFiles> WriteBack::SyncWritten(const WrittenFiles& files, Duration timeout) {
+  const FileFilter filter = [&](InodeId inode) {
+    return files.includes_all || std::ranges::binary_search(files.inodes, inode);
+  };
+  RETURN_IF_ERROR(SyncAll(AwaitBacklog(timeout, filter), filter));
+  return mount_.session.losses().ListOf(files);
+}
+
+// A file whose place is uncertain counts for every directory.
+Status WriteBack::SyncAtOrBelow(InodeId top, Duration timeout) {
+  const FileFilter filter = [&](InodeId inode) {
+    const std::vector<InodeId> ancestry = mount_.session.names().Ancestry(inode);
+    return ancestry.back() != kRootInode || std::ranges::count(ancestry, top) > 0;
+  };
+  return SyncAll(AwaitBacklog(timeout, filter), filter);
+}
+
+// A file passes through these states in this order.
+bool WriteBack::IsSettled(InodeId inode) const {
+  const FileStatePtr file = mount_.files.Find(inode);
+  if (file != nullptr && (file->writer().HasHandles() || file->writer().NeedsSync())) return false;
+  return !unsynced_.Contains(inode) && !mount_.session.losses().MayHaveLost(inode);
+}
+
 Status WriteBack::SyncBelow(InodeId directory, Duration timeout) {
   const std::vector<File> files = unsynced_.Below(directory);
   if (files.empty()) return OkStatus();
   std::vector<FileWriterPtr> writers(files.size());
   std::ranges::transform(files, writers.begin(), &File::writer);
-  // A database that syncs its directory should not wait behind another program's copy.
-  constexpr size_t kMaxHurriedFiles = 16;
-  if (writers.size() <= kMaxHurriedFiles) {
-    for (const FileWriterPtr& writer : writers) mount_.chunks.scheduler().Hurry(writer->id());
-  }
+  HurryIfFew(writers);
   return SyncFiles(files, AwaitBacklogOf(writers, timeout, SystemClock().Now()));
 }
 
-Deadline WriteBack::AwaitBacklog(Duration timeout) {
+Deadline WriteBack::AwaitBacklog(Duration timeout, const FileFilter& filter) {
   const BootTime began = SystemClock().Now();
   // Mapped pages join the backlog. The sync that follows reports those that do not.
-  std::ignore = WritePages(Deadline::After(timeout / 8));
-  return AwaitBacklogOf(mount_.files.Dirty(), timeout, began);
+  std::ignore = WritePages(Deadline::After(timeout / 8), filter);
+  std::vector<FileWriterPtr> dirty = mount_.files.Dirty();
+  if (std::erase_if(dirty, [&](const FileWriterPtr& file) { return !filter(file->id()); }) > 0)
+    HurryIfFew(dirty);
+  return AwaitBacklogOf(dirty, timeout, began);
 }
 
 Deadline WriteBack::AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout,

@@ -24,12 +24,15 @@ class WriteBack {
   // Has the kernel write the pages that programs have changed through mmap(2), for the last time.
   // If it does not finish, every file that may be mapped counts as having lost writes.
   Status WriteLastPages(Deadline deadline);
-  // Syncs those pages, all files and the queued changes.
-  Status SyncAll(Deadline deadline);
+  // Syncs those pages, all files that pass the filter, and the queued changes.
+  Status SyncAll(Deadline deadline, const FileFilter& filter = EveryFile);
   // Syncs the closed files below the directory. It costs no request if there are none.
   Status SyncBelow(InodeId directory, Duration timeout);
-  // See MountedFileSystem::AwaitBacklog.
-  Deadline AwaitBacklog(Duration timeout);
+  // These four are as in MountedFileSystem.
+  Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout);
+  Status SyncAtOrBelow(InodeId top, Duration timeout);
+  bool IsSettled(InodeId inode) const;
+  Deadline AwaitBacklog(Duration timeout, const FileFilter& filter = EveryFile);
 
   // Schedules the background sync. It does not block.
   void OnFileAdded(size_t unsynced_files);
@@ -41,11 +44,12 @@ class WriteBack {
   using File = UnsyncedFiles::File;
 
   std::vector<FileStatePtr> MappableFiles() const;
+  void HurryIfFew(const std::vector<FileWriterPtr>& files);
   Deadline AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout,
                           BootTime began);
-  Status WritePages(Deadline deadline);
+  Status WritePages(Deadline deadline, const FileFilter& filter);
   // Syncs all files and the queued changes, but leaves the kernel's pages alone.
-  Status SyncAccepted(Deadline deadline);
+  Status SyncAccepted(Deadline deadline, const FileFilter& filter);
   Status SyncFiles(const std::vector<File>& files, Deadline deadline);
   Status TrySyncFiles(const std::vector<File>& files, Deadline deadline);
   // REQUIRES: the writes are committed, and the tokens are valid.

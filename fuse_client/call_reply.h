@@ -18,27 +18,50 @@ class CallReply {
  public:
   ~CallReply() { all_bytes_ -= bytes_.size(); }
 
-  // Replaces what is left of the last reply.
-  void Keep(Result<std::string> reply) {
-    if (reply && reply->size() > sizeof(MountCall::bytes) && all_bytes_ > kMostBytes) {
-      reply = Fail(ErrorCode::kBusy, "the mount holds too many replies that nobody has fetched");
-    }
+  // Drops what is left of the last reply, and returns the number of the new call.
+  uint64_t BeginCall() {
     absl::MutexLock lock(&mu_);
-    code_ = reply ? ErrorCode::kOk : reply.error().code();
-    reply ? Replace(*std::move(reply)) : Replace(reply.error().message());
+    Replace("");
+    return ++calls_;
   }
 
-  void TakePart(MountCall& part) {
+  // Returns the first part, and keeps the rest. Processes may share the descriptor, and an
+  // interrupted call ends late, so only the newest call may have a rest.
+  MountCall Finish(uint64_t call, Result<std::string> reply) {
     absl::MutexLock lock(&mu_);
-    part.code = static_cast<uint32_t>(code_);
-    part.size = static_cast<uint32_t>(bytes_.copy(part.bytes.data(), part.bytes.size(), taken_));
-    taken_ += part.size;
-    part.left = static_cast<uint32_t>(bytes_.size() - taken_);
-    if (part.left == 0) Replace("");
+    if (reply && reply->size() > sizeof(MountCall::bytes)) {
+      if (call == calls_ && all_bytes_ <= kMostBytes) {
+        Replace(*std::move(reply));
+        return TakePartLocked();
+      }
+      reply =
+          Fail(Status(ErrorCode::kBusy,
+                      call == calls_ ? "the mount holds too many replies that nobody has fetched"
+                                     : "another call uses the same descriptor"));
+    }
+    MountCall part;
+    part.code = static_cast<uint32_t>(internal::StatusOf(reply).code());
+    const std::string bytes = reply ? *std::move(reply) : reply.error().message();
+    part.size = static_cast<uint32_t>(bytes.copy(part.bytes.data(), part.bytes.size()));
+    return part;
+  }
+
+  MountCall TakePart() {
+    absl::MutexLock lock(&mu_);
+    return TakePartLocked();
   }
 
  private:
   static constexpr size_t kMostBytes = 512u << 20;
+
+  MountCall TakePartLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    MountCall part;
+    part.size = static_cast<uint32_t>(bytes_.copy(part.bytes.data(), part.bytes.size(), taken_));
+    taken_ += part.size;
+    part.left = static_cast<uint32_t>(bytes_.size() - taken_);
+    if (part.left == 0) Replace("");
+    return part;
+  }
 
   void Replace(std::string bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     all_bytes_ += bytes.size() - bytes_.size();
@@ -48,7 +71,7 @@ class CallReply {
 
   static inline std::atomic<size_t> all_bytes_{0};  // All descriptors of the mount keep so many.
   absl::Mutex mu_;
-  ErrorCode code_ ABSL_GUARDED_BY(mu_) = ErrorCode::kOk;
+  uint64_t calls_ ABSL_GUARDED_BY(mu_) = 0;
   std::string bytes_ ABSL_GUARDED_BY(mu_);
   size_t taken_ ABSL_GUARDED_BY(mu_) = 0;
 };

@@ -104,6 +104,13 @@ void CallWatch::Interrupted(uint64_t call) {
   patience = std::min(patience, opcode == FUSE_SETLKW ? kLockPatience : kPatience);
 }
 
+void CallWatch::AllowInterrupt(uint32_t caller) {
+  absl::MutexLock lock(&mu_);
+  for (auto& [id, call] : calls_) {
+    if (call.caller == caller && call.request.opcode == FUSE_IOCTL) call.ends_at_any_signal = true;
+  }
+}
+
 std::vector<uint64_t> CallWatch::TakeAbandoned() {
   std::vector<std::pair<uint64_t, Call>> waiting;
   {
@@ -118,7 +125,9 @@ std::vector<uint64_t> CallWatch::TakeAbandoned() {
   }
   std::vector<uint64_t> abandoned;
   for (const auto& [id, call] : waiting) {
-    if (WasKilled(call.caller).value_or(call.interrupted)) abandoned.push_back(id);
+    if ((call.interrupted && call.ends_at_any_signal) ||
+        WasKilled(call.caller).value_or(call.interrupted))
+      abandoned.push_back(id);
     // Any signal ends the wait for a lock, even if a hard mount cannot reach a metaserver.
     if (call.interrupted && call.request.opcode == FUSE_SETLKW) call.cancellation->Cancel();
   }

@@ -47,6 +47,8 @@ class CallWatch {
   bool IsWaiting(uint32_t caller);
   // A signal of any kind reached the caller. Counts for callers we cannot see, and for ioctl(2).
   void Interrupted(uint64_t call);
+  // The ioctl(2) that this thread is making may fail with EINTR after any signal.
+  void AllowInterrupt(uint32_t caller);
 
   // One look: the calls to be answered now. Each is told once.
   std::vector<uint64_t> TakeAbandoned();
@@ -61,6 +63,7 @@ class CallWatch {
     bool interrupted = false;
     Request request;
     std::shared_ptr<Cancellation> cancellation;
+    bool ends_at_any_signal = false;
   };
   struct Abandoned {
     Request request;

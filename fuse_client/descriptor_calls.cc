@@ -48,14 +48,20 @@ Result<std::optional<std::string>> DescriptorCalls::AddPart(const MountCall& cal
   return TakeRequest();
 }
 
-std::optional<std::vector<uint64_t>> DescriptorCalls::barriers() const {
+std::optional<CoveredInodes> DescriptorCalls::covered() const {
   const absl::MutexLock lock(&mu_);
-  return barriers_;
+  return covered_;
 }
 
-void DescriptorCalls::set_barriers(std::vector<uint64_t> barriers) {
+void DescriptorCalls::set_covered(CoveredInodes covered) {
   const absl::MutexLock lock(&mu_);
-  barriers_ = std::move(barriers);
+  covered_ = std::move(covered);
+}
+
+InodeId DescriptorCalls::Bind(InodeId directory) {
+  const absl::MutexLock lock(&mu_);
+  if (directory_ == InodeId()) directory_ = directory;
+  return directory_;
 }
 
 Status ChangeKeys::Add(InodeId directory, std::string_view key) {
@@ -72,6 +78,25 @@ bool ChangeKeys::Take(InodeId directory, std::string_view key) {
   if (found == keys_.end()) return false;
   keys_.erase(found);
   return true;
+}
+
+InodeId ChangeKeys::TakeDirectory(std::string_view key) {
+  const absl::MutexLock lock(&mu_);
+  const auto found = std::ranges::find(keys_, key, &std::pair<InodeId, std::string>::second);
+  if (found == keys_.end()) return {};
+  const InodeId directory = found->first;
+  keys_.erase(found);
+  return directory;
+}
+
+bool IsShownByAnyMount(const std::vector<MountEntry>& mounts, std::string_view device,
+                       const std::string& path) {
+  return std::ranges::any_of(mounts, [&](const MountEntry& mount) {
+    const std::string root = mount.root == "/" ? "" : mount.root;
+    if (mount.device != device || !(path + "/").starts_with(root + "/")) return false;
+    const std::string place = mount.mount_point == "/" ? "" : mount.mount_point;
+    return MountOf(mounts, place + path.substr(root.size())) == &mount;
+  });
 }
 
 std::vector<std::string> CoveredPaths(const std::vector<MountEntry>& mounts,

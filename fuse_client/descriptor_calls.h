@@ -15,6 +15,12 @@
 
 namespace cairn::fuse {
 
+// The inodes on which other mounts of a caller lie.
+struct CoveredInodes {
+  std::vector<uint64_t> barriers{};  // As in common/barriers.h.
+  std::vector<uint64_t> hidden{};    // Those of them that no mount of the caller shows.
+};
+
 // Thread-safe.
 class DescriptorCalls {
  public:
@@ -31,8 +37,11 @@ class DescriptorCalls {
   std::atomic<bool> is_closed{false};
 
   // They are found for the first call that has paths, and kept.
-  std::optional<std::vector<uint64_t>> barriers() const;
-  void set_barriers(std::vector<uint64_t> barriers);
+  std::optional<CoveredInodes> covered() const;
+  void set_covered(CoveredInodes covered);
+
+  // Returns the directory that the calls are about, which is the first that this was given.
+  InodeId Bind(InodeId directory);
 
  private:
   std::string TakeRequest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -43,15 +52,19 @@ class DescriptorCalls {
   std::string request_ ABSL_GUARDED_BY(mu_);
   uint32_t method_ ABSL_GUARDED_BY(mu_) = 0;  // These two are those of the last part.
   uint32_t left_ ABSL_GUARDED_BY(mu_) = 0;
-  std::optional<std::vector<uint64_t>> barriers_ ABSL_GUARDED_BY(mu_);
+  InodeId directory_ ABSL_GUARDED_BY(mu_);
+  std::optional<CoveredInodes> covered_ ABSL_GUARDED_BY(mu_);
 };
 
-// The values that programs have lately given to kChangesAttribute. Thread-safe.
+// The values that programs have lately given to kChangesAttribute, or got from
+// kDirectoryKeyAttribute. Thread-safe.
 class ChangeKeys {
  public:
   Status Add(InodeId directory, std::string_view key);
   // Returns whether the key was set on this directory, and forgets it.
   bool Take(InodeId directory, std::string_view key);
+  // Returns the directory of the key, or 0, and forgets it.
+  InodeId TakeDirectory(std::string_view key);
 
  private:
   absl::Mutex mu_;
@@ -62,5 +75,8 @@ class ChangeKeys {
 // The kernel would not let a path through them reach what is below, so no transaction may.
 std::vector<std::string> CoveredPaths(const std::vector<MountEntry>& mounts,
                                       std::string_view device);
+// Returns whether such a path is visible all the same, as it is under a bind mount of itself.
+bool IsShownByAnyMount(const std::vector<MountEntry>& mounts, std::string_view device,
+                       const std::string& path);
 
 }  // namespace cairn::fuse

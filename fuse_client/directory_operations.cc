@@ -32,6 +32,7 @@ void OpenDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
 void ReleaseDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   DescriptorCalls& calls = (*StreamOf(file))->calls();
   calls.is_closed = true;
+  ScopesOf(request).OnReleased(file->fh);
   if (calls.may_change) FileSystemOf(request).EndTransactions(calls.owner());
   KernelLinkOf(request).calls().KeepForAbandoned(InodeOf(inode),
                                                  HandlesOf(request).Remove(file->fh));

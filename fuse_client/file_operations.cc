@@ -1,30 +1,43 @@
 // Callbacks of open files.
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "client/file_locks.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/open_handle.h"
+#include "fuse_client/thread_activity.h"
 
 namespace cairn::fuse {
 
 namespace {
 
-void PutHandle(HandleOwner& handles, MountedFileSystem::Opened& opened, fuse_file_info* file) {
+MountContext& ContextOfFile(fuse_req_t request) {
+  return *static_cast<MountContext*>(fuse_req_userdata(request));
+}
+
+void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_info* file) {
   const bool is_writable = (file->flags & O_ACCMODE) != O_RDONLY;
-  file->fh = handles.Add(std::make_shared<Handle>(Handle{std::move(opened.file), is_writable}));
+  file->fh =
+      HandlesOf(request).Add(std::make_shared<Handle>(Handle{std::move(opened.file), is_writable}));
   file->keep_cache = opened.entry.keep_cache ? 1 : 0;
+  const fuse_ino_t inode = opened.entry.attributes.st_ino;
+  if (is_writable) NoteWritten(request, inode);
+  if ((file->flags & O_ACCMODE) != O_RDWR) return;
+  ScopesOf(request).OnOpenedMappable(
+      file->fh, {KernelLink::CallingThread(), KernelLink::CallingUser()}, InodeOf(inode));
 }
 
 // Also called when the reply to an open was refused (the caller was killed): no release will come.
-std::shared_ptr<void> CloseHandle(HandleOwner& handles, MountedFileSystem& files,
-                                  const fuse_file_info* file) {
-  files.Release(FileOf(file));
-  return handles.Remove(file->fh);
+std::shared_ptr<void> CloseHandle(MountContext& mount, const fuse_file_info* file) {
+  mount.scopes.OnReleased(file->fh);
+  mount.files.Release(FileOf(file));
+  return mount.handles.Remove(file->fh);
 }
 
 // Another mount has made the name since the kernel looked, for a file that programs here have open.
@@ -60,9 +73,9 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
   if (opened->was_open) return HaveItLookedUp(request, files, std::move(opened->file));
   BeforeOpenReply(request, InodeId(opened->entry.attributes.st_ino));
   fuse_entry_param parameters = EntryParameters(opened->entry.attributes);
-  HandleOwner& handles = HandlesOf(request);
-  PutHandle(handles, *opened, file);
-  if (fuse_reply_create(request, &parameters, file) != 0) CloseHandle(handles, files, file);
+  MountContext& mount = ContextOfFile(request);
+  PutHandle(request, *opened, file);
+  if (fuse_reply_create(request, &parameters, file) != 0) CloseHandle(mount, file);
 }
 
 void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
@@ -71,12 +84,25 @@ void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
       files.Open(CallerOf(request), InodeOf(inode), file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
   BeforeOpenReply(request, InodeOf(inode));
-  HandleOwner& handles = HandlesOf(request);
-  PutHandle(handles, *opened, file);
-  if (fuse_reply_open(request, file) != 0) CloseHandle(handles, files, file);
+  MountContext& mount = ContextOfFile(request);
+  PutHandle(request, *opened, file);
+  if (fuse_reply_open(request, file) != 0) CloseHandle(mount, file);
+}
+
+// If read-ahead is refused, the kernel asks for single pages while their thread waits.
+Status AdmitPages(fuse_req_t request, size_t size, off_t offset, const fuse_file_info* file) {
+  if ((file->flags & (O_ACCMODE | O_DIRECT)) != O_RDWR) return OkStatus();
+  const auto may_be_fault = [size] {
+    return MayBeInPageFault(KernelLink::CallingThread(),
+                            std::cmp_less_equal(size, ::getpagesize()));
+  };
+  return FileSystemOf(request).AdmitMappedPages({FileOf(file), static_cast<uint64_t>(offset), size},
+                                                may_be_fault);
 }
 
 void Read(fuse_req_t request, fuse_ino_t, size_t size, off_t offset, fuse_file_info* file) {
+  if (const Status admitted = AdmitPages(request, size, offset, file); !admitted.ok())
+    return ReplyStatus(request, admitted);
   Result<std::vector<Payload>> slices =
       FileSystemOf(request).Read(FileOf(file), static_cast<uint64_t>(offset), size);
   if (!slices.has_value()) return ReplyStatus(request, slices.error());
@@ -88,12 +114,13 @@ void Read(fuse_req_t request, fuse_ino_t, size_t size, off_t offset, fuse_file_i
   fuse_reply_iov(request, pieces.data(), static_cast<int>(pieces.size()));
 }
 
-void Write(fuse_req_t request, fuse_ino_t, const char* data, size_t size, off_t offset,
+void Write(fuse_req_t request, fuse_ino_t inode, const char* data, size_t size, off_t offset,
            fuse_file_info* file) {
   const int flags = file->writepage != 0 ? kOfPage : file->flags;
   Status status = FileSystemOf(request).Write(fuse_req_ctx(request)->uid, FileOf(file),
                                               static_cast<uint64_t>(offset),
                                               std::as_bytes(std::span(data, size)), flags);
+  if (flags != kOfPage) NoteWritten(request, inode);
   if (!status.ok()) return ReplyStatus(request, status);
   fuse_reply_write(request, size);
 }
@@ -117,7 +144,7 @@ void Sync(fuse_req_t request, fuse_ino_t, int only_data, fuse_file_info* file) {
 void Release(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   FileSystemOf(request).locks().ReleaseFile(HandleOf(file)->file);
   KernelLinkOf(request).calls().KeepForAbandoned(
-      InodeOf(inode), CloseHandle(HandlesOf(request), FileSystemOf(request), file));
+      InodeOf(inode), CloseHandle(ContextOfFile(request), file));
   fuse_reply_err(request, 0);
 }
 

@@ -38,6 +38,15 @@ DeletionTracker& DeletionsOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->deletions;
 }
 
+WriteScopes& ScopesOf(fuse_req_t request) {
+  return static_cast<MountContext*>(fuse_req_userdata(request))->scopes;
+}
+
+void NoteWritten(fuse_req_t request, fuse_ino_t inode) {
+  ScopesOf(request).OnWritten({KernelLink::CallingThread(), KernelLink::CallingUser()},
+                              InodeOf(inode));
+}
+
 KernelNames& NamesOf(fuse_req_t request) {
   return KernelLinkOf(request).names();
 }
@@ -73,8 +82,11 @@ bool IsByOwnerOf(fuse_req_t request, InodeId directory) {
 }
 
 Identity CallerOf(fuse_req_t request) {
+  return fuse_req_ctx(request)->uid == 0 ? CallerWithoutGroups(request) : CallerWithGroups(request);
+}
+
+Identity CallerWithGroups(fuse_req_t request) {
   Identity caller = CallerWithoutGroups(request);
-  if (caller.uid == 0) return caller;
   const auto* mount = static_cast<MountContext*>(fuse_req_userdata(request));
   caller.groups.resize(32);
   int count =

@@ -13,6 +13,7 @@
 #include "fuse_client/descriptor_calls.h"
 #include "fuse_client/directory_nodes.h"
 #include "fuse_client/handle_owner.h"
+#include "fuse_client/write_scopes.h"
 
 namespace cairn::fuse {
 
@@ -27,11 +28,14 @@ struct MountContext {
   KernelLink* link = nullptr;
   Duration timeout{};  // for writing back
   MountEnd* end = nullptr;  // may be null
+  bool allows_commands = true;
   HandleOwner handles{};
   std::shared_ptr<ReplyGate> late_replies = std::make_shared<ReplyGate>();
   ChangeKeys change_keys{};
+  ChangeKeys directory_keys{};
   SystemClock clock{};
   DeletionTracker deletions{clock, ReadProcessInfo};
+  WriteScopes scopes{files, clock, ReadProcessIds};
 };
 
 MountedFileSystem& FileSystemOf(fuse_req_t request);
@@ -39,6 +43,9 @@ HandleOwner& HandlesOf(fuse_req_t request);
 KernelLink& KernelLinkOf(fuse_req_t request);
 KernelNames& NamesOf(fuse_req_t request);
 DeletionTracker& DeletionsOf(fuse_req_t request);
+WriteScopes& ScopesOf(fuse_req_t request);
+// Records for the scopes that the caller has written the file.
+void NoteWritten(fuse_req_t request, fuse_ino_t inode);
 
 // REQUIRES: `directory` is the handle of one.
 std::shared_ptr<DescriptorCalls> CallsOf(const fuse_file_info* directory);
@@ -49,6 +56,7 @@ void BeforeOpenReply(fuse_req_t request, InodeId inode);
 // The calling process. Supplementary groups are read only for callers whom mode bits can refuse.
 Identity CallerOf(fuse_req_t request);
 Identity CallerWithoutGroups(fuse_req_t request);
+Identity CallerWithGroups(fuse_req_t request);
 
 // Returns whether the caller is an ordinary user who is known to own the directory. Groups do not
 // matter to its owner, and reading them from /proc takes as long as the rest of a call.
@@ -99,8 +107,8 @@ void ReplyEntry(fuse_req_t request, const DirectoryNodes::Lookup& lookup,
 // Returns how long the kernel may cache these attributes of the request's node.
 double AttributeTimeout(fuse_req_t request, const Entry& entry);
 void ReplyAttributes(fuse_req_t request, const Result<Entry>& entry);
-// Answers a getxattr of kSyncAttribute or kSyncBeforeUnmountAttribute (common/mount_request.h).
-void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, bool before_unmount);
+// Answers a getxattr of one of the attributes that sync (common/mount_request.h).
+void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, std::string_view name);
 // REQUIRES: `file` is the handle of the directory.
 void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info* file,
                      const MountCall& call);

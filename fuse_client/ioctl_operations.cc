@@ -29,27 +29,65 @@ bool IsFromRootOrOwner() {
 }
 
 // A loss is told once, so it is left for the next caller if this one will not get the answer.
-SyncResult SyncMount(fuse_req_t request, InodeId inode, bool before_unmount) {
+SyncResult SyncMount(fuse_req_t request, InodeId inode, std::string_view attribute) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
-  const Deadline deadline =
-      context.files.AwaitBacklog(std::min(context.timeout, kLongestWriteBack));
-  const Status synced = context.files.SyncAll(deadline);
-  if (!synced.ok() && context.end != nullptr) context.end->OnSyncFailed();
+  const Duration timeout = std::min(context.timeout, kLongestWriteBack);
+  const bool is_whole = attribute != kSyncBelowAttribute;
+  const Status synced = is_whole ? context.files.SyncAll(context.files.AwaitBacklog(timeout))
+                                 : context.files.SyncAtOrBelow(inode, timeout);
+  if (!synced.ok() && is_whole && context.end != nullptr) context.end->OnSyncFailed();
   if (!synced.ok()) return {synced, {}};
   if (fuse_req_interrupted(request) != 0) return {{ErrorCode::kCancelled, "interrupted"}, {}};
   const uint32_t user = KernelLink::CallingUser();
   // A mounted subdirectory stands for all that the mount has written, as it does in MountEnd.
   if (context.link != nullptr && inode == context.link->root()) inode = kRootInode;
-  if (before_unmount) return {synced, context.files.PeekLosses(user, inode)};
+  if (attribute == kSyncBeforeUnmountAttribute)
+    return {synced, context.files.PeekLosses(user, inode)};
   return {synced, context.files.TakeLosses(user, inode)};
 }
 
 Status SyncMountOrLoss(fuse_req_t request, InodeId inode) {
-  const SyncResult result = SyncMount(request, inode, /*before_unmount=*/false);
+  const SyncResult result = SyncMount(request, inode, kSyncAttribute);
   RETURN_IF_ERROR(result.status);
   RETURN_IF_ERROR(result.lost.error);
   if (!FileSystemOf(request).IsHalted()) return OkStatus();
   return {ErrorCode::kIoError, "the mount has halted"};
+}
+
+SyncAnswer MakeAnswer(fuse_req_t request, const SyncResult& result, bool with_paths) {
+  const auto& [status, lost] = result;
+  SyncAnswer answer;
+  answer.unfinished = status.ok() ? 0 : 1;
+  answer.lost_files = lost.count;
+  answer.halted = FileSystemOf(request).IsHalted() ? 1 : 0;
+  (status.ok() ? lost.error : status).message().copy(answer.cause.data(), answer.cause.size() - 1);
+  if (!with_paths) return answer;
+  std::string lines;
+  for (const std::string& path : lost.paths) {
+    if (lines.size() + path.size() + 1 < answer.paths.size()) lines += path + '\n';
+  }
+  lines.copy(answer.paths.data(), lines.size());
+  return answer;
+}
+
+void BeginScope(fuse_req_t request, const fuse_file_info* file, const void* input) {
+  uint32_t includes_all = 0;
+  std::memcpy(&includes_all, input, sizeof(includes_all));
+  ScopesOf(request).Begin(file->fh, {KernelLink::CallingThread(), KernelLink::CallingUser()},
+                          includes_all != 0);
+  fuse_reply_ioctl(request, 0, nullptr, 0);
+}
+
+void SyncScope(fuse_req_t request, const fuse_file_info* file) {
+  const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
+  const std::optional<WrittenFiles> written = ScopesOf(request).Collect(file->fh);
+  if (!written) return ReplyStatus(request, {ErrorCode::kInvalidArgument, "no scope has begun"});
+  const Result<LostFiles> lost =
+      context.files.SyncWritten(*written, std::min(context.timeout, kLongestWriteBack));
+  const SyncAnswer answer =
+      MakeAnswer(request, {internal::StatusOf(lost), lost.value_or(LostFiles())},
+                 !written->includes_all || IsFromRootOrOwner());
+  fuse_reply_ioctl(request, 0, &answer, sizeof(answer));
 }
 
 void AnswerLockTokenRequest(fuse_req_t request, const fuse_file_info* file) {
@@ -74,6 +112,9 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
   if (command == kLockTokenRequest && (flags & FUSE_IOCTL_DIR) == 0) {
     return AnswerLockTokenRequest(request, file);
   }
+  if (command == kBeginScopeRequest && input_size == sizeof(uint32_t))
+    return BeginScope(request, file, input);
+  if (command == kSyncScopeRequest) return SyncScope(request, file);
   if (command != kWriteBackRequest && command != kDurableNamesRequest &&
       command != kResumeRequest) {
     fuse_reply_err(request, ENOTTY);
@@ -96,25 +137,14 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
 
 }  // namespace
 
-void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, bool before_unmount) {
-  SyncAnswer answer;
-  if (size < sizeof(answer)) {
-    size == 0 ? fuse_reply_xattr(request, sizeof(answer)) : fuse_reply_err(request, ERANGE);
+void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, std::string_view name) {
+  if (size < sizeof(SyncAnswer)) {
+    size == 0 ? fuse_reply_xattr(request, sizeof(SyncAnswer)) : fuse_reply_err(request, ERANGE);
     return;
   }
-  const auto [status, lost] = SyncMount(request, inode, before_unmount);
-  answer.unfinished = status.ok() ? 0 : 1;
-  answer.lost_files = lost.count;
-  answer.halted = FileSystemOf(request).IsHalted() ? 1 : 0;
-  (status.ok() ? lost.error : status).message().copy(answer.cause.data(), answer.cause.size() - 1);
   // Other users might learn names in directories that they may not read.
-  if (IsFromRootOrOwner()) {
-    std::string lines;
-    for (const std::string& path : lost.paths) {
-      if (lines.size() + path.size() + 1 < answer.paths.size()) lines += path + '\n';
-    }
-    lines.copy(answer.paths.data(), lines.size());
-  }
+  const SyncAnswer answer =
+      MakeAnswer(request, SyncMount(request, inode, name), IsFromRootOrOwner());
   fuse_reply_buf(request, reinterpret_cast<const char*>(&answer), sizeof(answer));
 }
 

@@ -152,7 +152,7 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
   RETURN_IF_ERROR(
       fuse::ServeMount(files, {line.ListedSource(), place, arguments.kernel, answering, root,
                                arguments.squash, arguments.mount.timeout, &meter, &end,
-                               arguments.mount.transport.hard}));
+                               arguments.mount.transport.hard, arguments.allows_commands}));
   return settled;
 }
 

@@ -233,6 +233,8 @@ bool ApplySwitch(MountArguments& arguments, std::string_view name) {
     arguments.mount.transport.local_reads = false;
   } else if (name == "hard" || name == "soft") {
     arguments.mount.transport.hard = name == "hard";
+  } else if (name == "no_commands") {
+    arguments.allows_commands = false;
   } else if (name == "noclone") {
     arguments.mount.transport.clones = false;
   } else if (name == "allow_other" || name == "no_allow_other") {

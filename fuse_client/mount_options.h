@@ -22,6 +22,7 @@ struct MountArguments {
   Address metrics;                 // -o metrics=; empty: no HTTP port
   std::vector<std::string> kernel; // for the kernel and libfuse: "allow_other", "ro", ...
   bool only_owner = false;         // -o no_allow_other
+  bool allows_commands = true;     // -o no_commands clears it
   bool remount = false;            // only `kernel` is meant
   bool netdev = false;             // -o _netdev: mount(8) itself puts the mount into utab
 };

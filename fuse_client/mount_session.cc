@@ -245,7 +245,7 @@ Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   Greeter greeter(options);
   KernelLink link(options.root, options.squash, options.meter);
   MountContext context{files, [&greeter] { greeter.Start(); }, &link, options.timeout,
-                       options.end};
+                       options.end, options.allows_commands};
   Arguments arguments(options);
   fuse_lowlevel_ops operations = Operations();
   fuse_session* session =

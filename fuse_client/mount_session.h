@@ -25,6 +25,7 @@ struct SessionOptions {
   RequestMeter* meter = nullptr;                // may be null
   MountEnd* end = nullptr;                      // may be null
   bool hard = false;
+  bool allows_commands = true;
 };
 
 // Mounts, serves until unmounted or told by SIGTERM or SIGINT, unmounts. Callbacks run on libfuse's

@@ -39,7 +39,7 @@ std::vector<uint32_t> ListNumberedEntries(const std::string& directory, bool& co
 // The name is the second field, and may itself contain spaces and parentheses (proc_pid_stat(5)).
 std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread) {
   constexpr int kStartTimeField = 22;
-  const std::optional<ProcessIds> ids = ProcDirectory().IdsOf(thread);
+  const std::optional<ProcessIds> ids = ReadProcessIds(thread);
   if (!ids) return std::nullopt;
   const std::string stat = ReadProcFile(fmt::format("/proc/{}/stat", ids->process));
   const size_t open = stat.find('(');
@@ -53,6 +53,10 @@ std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread) {
 }
 
 std::optional<ProcessIds> ProcDirectory::IdsOf(uint32_t thread) const {
+  return ReadProcessIds(thread);
+}
+
+std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
   const std::string status = ReadProcFile(fmt::format("/proc/{}/status", thread));
   const ProcessIds ids{.process = static_cast<uint32_t>(NumberIn(status, "Tgid", 10)),
                        .parent = static_cast<uint32_t>(NumberIn(status, "PPid", 10))};

@@ -26,6 +26,7 @@ struct ProcessInfo {
 
 // Describes the thread's process. Returns nullopt if it has ended or is hidden.
 std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread);
+std::optional<ProcessIds> ReadProcessIds(uint32_t thread);
 
 struct OpenInodes {
   std::set<InodeId> inodes;

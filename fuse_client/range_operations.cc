@@ -6,12 +6,13 @@ namespace cairn::fuse {
 
 namespace {
 
-void Allocate(fuse_req_t request, fuse_ino_t, int mode, off_t offset, off_t length,
+void Allocate(fuse_req_t request, fuse_ino_t inode, int mode, off_t offset, off_t length,
               fuse_file_info* file) {
-  ReplyStatus(request,
-              FileSystemOf(request).Allocate(fuse_req_ctx(request)->uid, FileOf(file), mode,
-                                             static_cast<uint64_t>(offset),
-                                             static_cast<uint64_t>(length)));
+  const Status allocated =
+      FileSystemOf(request).Allocate(fuse_req_ctx(request)->uid, FileOf(file), mode,
+                                     static_cast<uint64_t>(offset), static_cast<uint64_t>(length));
+  NoteWritten(request, inode);
+  ReplyStatus(request, allocated);
 }
 
 void Seek(fuse_req_t request, fuse_ino_t, off_t offset, int whence, fuse_file_info* file) {
@@ -22,11 +23,12 @@ void Seek(fuse_req_t request, fuse_ino_t, off_t offset, int whence, fuse_file_in
 }
 
 void CopyRange(fuse_req_t request, fuse_ino_t, off_t source_offset, fuse_file_info* source,
-               fuse_ino_t, off_t offset, fuse_file_info* file, size_t length, int) {
+               fuse_ino_t inode, off_t offset, fuse_file_info* file, size_t length, int) {
   const MountedFileSystem::FileRange from{FileOf(source),
                                           static_cast<uint64_t>(source_offset), length};
   const Result<uint64_t> copied = FileSystemOf(request).CopyRange(
       fuse_req_ctx(request)->uid, from, FileOf(file), static_cast<uint64_t>(offset));
+  NoteWritten(request, inode);
   if (!copied.has_value()) return ReplyStatus(request, copied.error());
   fuse_reply_write(request, *copied);
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <csignal>
 #include <string>
+#include <thread>
 
 #include "common/proc_file.h"
 
@@ -31,6 +32,17 @@ ThreadActivity ObserveThread(uint32_t thread) {
   const std::string directory = "/proc/" + std::to_string(thread);
   return ParseThreadActivity(ReadProcFile(directory + "/status"),
                              ReadProcFile(directory + "/schedstat"));
+}
+
+bool MayBeInPageFault(uint32_t thread, bool about_to_wait) {
+  const std::string path = "/proc/" + std::to_string(thread) + "/syscall";
+  for (const Deadline end = Deadline::After(std::chrono::milliseconds(20)); !end.Passed();) {
+    const std::string call = ReadProcFile(path);
+    if (!call.starts_with("running")) return call.starts_with("-1 ");
+    if (!about_to_wait) return true;
+    std::this_thread::sleep_for(std::chrono::microseconds(20));
+  }
+  return false;
 }
 
 }  // namespace cairn::fuse

@@ -18,6 +18,10 @@ struct ThreadActivity {
 // this call may be the one that writes its mapped files back.
 ThreadActivity ObserveThread(uint32_t thread);
 
+// Returns false if the thread is in a system call or hidden. Nothing can be seen of one that runs:
+// if it is `about_to_wait`, this waits for that, and otherwise returns true.
+bool MayBeInPageFault(uint32_t thread, bool about_to_wait);
+
 // Parses the texts of /proc/THREAD/status and /proc/THREAD/schedstat.
 ThreadActivity ParseThreadActivity(std::string_view status, std::string_view schedstat);
 

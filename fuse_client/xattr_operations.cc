@@ -3,7 +3,9 @@
 
 #include <string>
 
+#include "common/hash.h"
 #include "common/mount_request.h"
+#include "fuse_client/command_caller.h"
 #include "fuse_client/fuse_bridge.h"
 
 namespace cairn::fuse {
@@ -29,9 +31,20 @@ Identity ReaderOf(fuse_req_t request, std::string_view name) {
 }
 
 void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t size) {
-  const bool before_unmount = std::string_view(name) == kSyncBeforeUnmountAttribute;
-  if (before_unmount || std::string_view(name) == kSyncAttribute) {
-    return AnswerSyncRequest(request, InodeOf(inode), size, before_unmount);
+  if (const std::string_view asked = name; asked == kSyncAttribute ||
+                                           asked == kSyncBelowAttribute ||
+                                           asked == kSyncBeforeUnmountAttribute) {
+    return AnswerSyncRequest(request, InodeOf(inode), size, asked);
+  }
+  if (std::string_view(name) == kDirectoryKeyAttribute) {
+    const std::string key = RandomHex(kChangesKeyBytes).substr(0, kChangesKeyBytes);
+    ChangeKeys& keys = static_cast<MountContext*>(fuse_req_userdata(request))->directory_keys;
+    const Status added = keys.Add(InodeOf(inode), key);
+    return added.ok() ? ReplyBytes(request, key, size) : ReplyStatus(request, added);
+  }
+  if (std::string_view(name) == kMountsUnknownAttribute) {
+    if (!ReadCallersMounts(request)) return ReplyBytes(request, "", size);
+    return ReplyStatus(request, Status(ErrorCode::kNoData, "the mounts are known"));
   }
   if (std::string_view(name) == kDrainingAttribute) {
     if (FileSystemOf(request).HasWrittenWithin(kLongestWriteBack)) {

@@ -28,6 +28,10 @@ Result<PreparedCall> PrepareCall(const v1::Caller& caller, const CallOrigin& ori
     ASSIGN_OR_RETURN(const std::vector<uint64_t> barriers, origin.find_barriers());
     request->mutable_barriers()->Assign(barriers.begin(), barriers.end());
   }
+  if constexpr (requires { request->hidden_directories(); }) {
+    ASSIGN_OR_RETURN(const std::vector<uint64_t> hidden, origin.find_hidden());
+    request->mutable_hidden_directories()->Assign(hidden.begin(), hidden.end());
+  }
   PreparedCall call{.request = request, .changes = kChanges};
   if constexpr (requires { request->dry_run(); }) call.changes = kChanges && !request->dry_run();
   if constexpr (requires { request->wait_ms(); }) call.wait_ms = request->wait_ms();
@@ -68,6 +72,7 @@ constexpr FileCall kFileCalls[] = {
     Changing<v1::RestoreTrashRequest>(v1::FILES_RESTORE_TRASH),
     Changing<v1::EmptyTrashRequest>(v1::FILES_EMPTY_TRASH),
     Changing<v1::SetTrashRequest>(v1::FILES_SET_TRASH),
+    Reading<v1::ListFrozenTreesRequest>(v1::FILES_LIST_FROZEN_TREES),
 };
 
 }  // namespace

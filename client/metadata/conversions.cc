@@ -35,6 +35,7 @@ v1::Caller ToCaller(const Identity& who) {
   v1::Caller caller;
   caller.set_uid(who.uid);
   caller.set_gid(who.gid);
+  caller.set_is_unprivileged(who.is_unprivileged);
   for (uint32_t group : who.groups) caller.add_groups(group);
   if (who.deletion && who.deletion->id() != 0) *caller.mutable_deletion() = *who.deletion;
   return caller;

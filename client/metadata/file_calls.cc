@@ -12,7 +12,6 @@ namespace {
 constexpr uint32_t kLongestWaitMs = 20'000;
 // A follower takes up to 3 s to say that it hears no leader.
 constexpr Duration kTimeAfterWait = std::chrono::seconds(5);
-constexpr int kChangeThreads = 8;
 
 Result<std::string> BodyOf(Result<RawReply> reply) {
   RETURN_IF_ERROR(reply);
@@ -35,18 +34,9 @@ void FileCalls::Call(ChannelPool& channels, v1::Method method, const v1::Caller&
   }
   if (Status admitted = admit(); !admitted.ok()) return done(Fail(std::move(admitted)));
   const Deadline deadline = Deadline::After(timeout_);
-  const absl::MutexLock lock(&mu_);
-  if (pool_ == nullptr) pool_ = std::make_unique<ThreadPool>("client-calls", kChangeThreads);
-  pool_->Submit([this, method, deadline, done, request = call->request] {
+  threads_.Submit(caller.uid(), [this, method, deadline, done, request = call->request] {
     done(Change(method, *request, deadline));
   });
-}
-
-void FileCalls::Stop() {
-  absl::ReleasableMutexLock lock(&mu_);
-  ThreadPool* const pool = pool_.get();
-  lock.Release();
-  if (pool != nullptr) pool->Stop();
 }
 
 bool FileCalls::IsBehindBacklog(const Status& error) const {

@@ -2,18 +2,16 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <string>
 #include <string_view>
 
-#include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "client/file_system.h"
 #include "client/metadata/delegation.h"
 #include "client/metadata/leader_channel.h"
 #include "client/metadata/session.h"
-#include "common/thread_pool.h"
+#include "client/metadata/user_threads.h"
 
 namespace cairn::client {
 
@@ -39,7 +37,7 @@ class FileCalls {
             const CallOrigin& origin, std::string_view request,
             const std::function<Status()>& admit, const Done& done);
   // Waits for the changes that are under way. Those that have not begun get no answer.
-  void Stop();
+  void Stop() { threads_.Stop(); }
 
  private:
   using Message = google::protobuf::MessageLite;
@@ -52,8 +50,7 @@ class FileCalls {
   const Session& session_;
   Delegation& delegation_;
   const Duration timeout_;
-  absl::Mutex mu_;
-  std::unique_ptr<ThreadPool> pool_ ABSL_GUARDED_BY(mu_);  // The first change starts it.
+  UserThreads threads_;
 };
 
 }  // namespace cairn::client

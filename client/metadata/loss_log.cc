@@ -17,6 +17,10 @@ constexpr uint64_t kDirectorySync = UINT64_MAX;  // This listener is no user.
 constexpr Duration kFirstReportPause = std::chrono::seconds(2);
 constexpr Duration kLongestReportPause = std::chrono::minutes(10);
 
+Status ChangesWereLost() {
+  return {ErrorCode::kIoError, "queued changes were lost with the session"};
+}
+
 }  // namespace
 
 void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error) {
@@ -34,10 +38,11 @@ void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error) {
 
 void LossLog::RecordChanges(const std::vector<InodeId>& inodes,
                             const std::vector<std::string>& paths, LossCause cause) {
-  const Status error(ErrorCode::kIoError, "queued changes were lost with the session");
+  const Status error = ChangesWereLost();
   {
     absl::MutexLock lock(&mu_);
     for (const InodeId inode : inodes) Add(inode, error, /*told=*/true);
+    newest_of_changes_ = newest_;
     for (const std::string& path : paths) AddToReport(path, cause);
   }
   on_report_due_();
@@ -126,11 +131,36 @@ LostFiles LossLog::PeekBelow(uint32_t uid, InodeId inode) const {
 LostFiles LossLog::ListBelow(InodeId inode, uint64_t after) const {
   LostFiles lost;
   for (auto it = losses_.upper_bound(after); it != losses_.end(); ++it) {
-    if (!IsBelow(it->second, inode)) continue;
-    if (lost.count++ == 0) lost.error = it->second.error;
-    if (lost.paths.size() < kMaxPaths) lost.paths.push_back(it->second.path);
+    if (IsBelow(it->second, inode)) Count(it->second, lost);
   }
   return lost;
+}
+
+void LossLog::Count(const Loss& loss, LostFiles& lost) {
+  if (lost.count++ == 0) lost.error = loss.error;
+  if (lost.paths.size() < kMaxPaths) lost.paths.push_back(loss.path);
+}
+
+LostFiles LossLog::ListOf(const WrittenFiles& files) const {
+  absl::MutexLock lock(&mu_);
+  LostFiles lost;
+  for (auto it = losses_.upper_bound(files.last_earlier_loss); it != losses_.end(); ++it) {
+    const InodeId inode = it->second.ancestry.front();
+    if (files.includes_all || inode == InodeId() || std::ranges::binary_search(files.inodes, inode))
+      Count(it->second, lost);
+  }
+  if (lost.count > 0 || newest_of_changes_ <= files.last_earlier_loss) return lost;
+  return {1, ChangesWereLost(), {}};
+}
+
+bool LossLog::MayHaveLost(InodeId file) const {
+  absl::MutexLock lock(&mu_);
+  return numbers_.contains(file);
+}
+
+uint64_t LossLog::newest() const {
+  absl::MutexLock lock(&mu_);
+  return newest_;
 }
 
 bool LossLog::IsReportDue() const {

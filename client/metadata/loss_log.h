@@ -53,6 +53,10 @@ class LossLog {
   LostFiles TakeBelow(uint32_t uid, InodeId inode);
   // Returns the same, and leaves it for the next call.
   LostFiles PeekBelow(uint32_t uid, InodeId inode) const;
+  // Lost changes of names count for every set of files.
+  LostFiles ListOf(const WrittenFiles& files) const;
+  bool MayHaveLost(InodeId file) const;
+  uint64_t newest() const;
 
   // Returns the report for the cluster, and the same one until OnReported(). Reports follow each
   // other ever more slowly while losses go on, unless the caller wants one `at_once`.
@@ -72,6 +76,7 @@ class LossLog {
   void AddToReport(const std::string& path, LossCause cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsReportDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool IsBelow(const Loss& loss, InodeId inode) const;
+  static void Count(const Loss& loss, LostFiles& lost);
   LostFiles ListBelow(InodeId inode, uint64_t after) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   // Returns the number of the last loss that the listener knew, and moves it to the newest.
   uint64_t Advance(const Listener& listener) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -86,6 +91,7 @@ class LossLog {
   std::map<uint64_t, Loss> losses_ ABSL_GUARDED_BY(mu_);  // A file has only its latest here.
   absl::flat_hash_map<InodeId, uint64_t> numbers_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> untold_ ABSL_GUARDED_BY(mu_);  // No call has returned their loss.
+  uint64_t newest_of_changes_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<Listener, uint64_t> heard_ ABSL_GUARDED_BY(mu_);
 
   v1::MountLoss next_report_ ABSL_GUARDED_BY(mu_);

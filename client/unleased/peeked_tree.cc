@@ -93,6 +93,12 @@ Result<Peeked> PeekedTree::AskOnce(v1::PeekRequest& request, Deadline deadline) 
   return channel_.AskAny(request, deadline);
 }
 
+Duration PeekedTree::MaxLag() const {
+  const Consistency& consistency = parts_.options.buffers.consistency;
+  return consistency.level == Consistency::kBounded ? consistency.bound
+                                                    : kEventualAge + kEventualLife;
+}
+
 Stamp PeekedTree::StampOf(const Peeked& peeked) {
   const v1::PeekResponse& response = peeked.response;
   Stamp stamp;

@@ -45,6 +45,8 @@ class PeekedTree {
 
   const Parts& parts() const { return parts_; }
   bool may_lag() const { return parts_.options.buffers.consistency.level != Consistency::kStrong; }
+  // Returns how long a mount that may lag needs to show a change, while the cluster has a leader.
+  Duration MaxLag() const;
   PeekCache& cache() { return cache_; }
 
   // Fails if the mount may lag, and the cluster's version does not allow that.

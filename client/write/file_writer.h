@@ -80,6 +80,7 @@ class FileWriter final : public ReadableFile {
   // kWouldBlock, and then nothing of a write of up to 4 MiB was buffered. Returns kFileTooBig
   // beyond the last chunk, and kQuotaExceeded if a quota lacks room for it.
   Status Write(uint64_t offset, WriteKind kind, std::span<const std::byte> data);
+  QuotaNeed QuotaNeedOf(ByteRange bytes) const;
   // Asks the metaserver for the write lease, which also brings the true size. If `enough` is given
   // and other mounts write too, it may get a lease on those bytes instead (rule L15).
   Status AcquireLease(bool for_writeback, std::optional<ByteRange> enough = std::nullopt);

@@ -58,6 +58,11 @@ Status FileWriter::FlushAndTakeError() {
   return flushed;
 }
 
+QuotaNeed FileWriter::QuotaNeedOf(ByteRange bytes) const {
+  absl::MutexLock lock(&mu_);
+  return charges_.NeedOf(bytes);
+}
+
 void FileWriter::RecordError(const Status& error) {
   absl::MutexLock lock(&mu_);
   errors_.Record(error);

@@ -57,7 +57,8 @@ cairn_decoders(user_decoders
   client/local_read/local_connection.cc client/local_read/local_grant.cc client/local_read/local_page_view.cc
   client/metadata/call_requests.cc client/metadata/conversions.cc
   fuse_client/call_operations.cc fuse_client/deletion_tracker.cc fuse_client/descriptor_calls.cc
-  fuse_client/ioctl_operations.cc fuse_client/mount_options.cc metaserver/metaserver_config.cc
+  fuse_client/ioctl_operations.cc fuse_client/mount_options.cc fuse_client/write_scopes.cc
+  metaserver/metaserver_config.cc
   metaserver/transactions/request_check.cc namespace/names.cc)
 
 # A test of so many inputs, the same ones each time, which take a few seconds in all. An input that takes 2 s, or for

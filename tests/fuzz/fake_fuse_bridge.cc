@@ -1,5 +1,6 @@
 #include "tests/fuzz/fake_fuse_bridge.h"
 
+#include "fuse_client/command_caller.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/mount_end.h"
 #include "fuse_client/open_handle.h"
@@ -61,8 +62,22 @@ MountedFileSystem& FileSystemOf(fuse_req_t request) {
   return request->mount.files;
 }
 
-Identity CallerOf(fuse_req_t request) {
-  return {.uid = request->uid};
+WriteScopes& ScopesOf(fuse_req_t request) {
+  return request->mount.scopes;
+}
+
+Result<Identity> IdentifyCommandCaller(fuse_req_t request) {
+  return Identity{.uid = request->uid};
+}
+
+Result<CoveredInodes> FindCoveredInodes(fuse_req_t /*request*/, const Identity& /*who*/) {
+  return CoveredInodes();
+}
+
+void AllowInterrupt(fuse_req_t /*request*/) {}
+
+std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
+  return ProcessIds{.process = thread};
 }
 
 void ReplyStatus(fuse_req_t request, const Status& status) {

@@ -163,7 +163,8 @@ struct ModelDirectory {
 class IoctlPlayer {
  public:
   IoctlPlayer() {
-    for (ModelDirectory& directory : directories_) directory.calls->set_barriers({kBarrierInode});
+    for (ModelDirectory& directory : directories_)
+      directory.calls->set_covered({.barriers = {kBarrierInode}});
   }
 
   void Play(const IoctlStep& step, std::string_view name, std::string_view bytes) {
@@ -189,7 +190,17 @@ class IoctlPlayer {
     }
     SendIoctl(request, directory.inode, step.command,
               has(IoctlStep::kIsTruncated) ? bytes.substr(0, call.bytes.size()) : ViewOf(call));
-    CAIRN_CHECK(request.replies == 1 && request.output.empty());
+    CAIRN_CHECK(request.replies == 1);
+    if (request.error == 0 && step.command == kSyncScopeRequest) {
+      CAIRN_CHECK(request.output.size() == sizeof(SyncAnswer));
+      return;
+    }
+    CAIRN_CHECK(request.output.empty());
+    if (step.command == kBeginScopeRequest && has(IoctlStep::kIsTruncated) &&
+        bytes.size() == sizeof(uint32_t)) {
+      CAIRN_CHECK(request.error == 0);
+      return;
+    }
     CAIRN_CHECK(request.error == ExpectedError(step.command, request));
   }
 
@@ -203,6 +214,7 @@ class IoctlPlayer {
       return request.uid == 0 ? 0 : EPERM;
     }
     if (command == kLockTokenRequest && !request.directory) return ENOLCK;
+    if (command == kSyncScopeRequest) return EINVAL;
     return command == kWriteBackRequest ? 0 : ENOTTY;
   }
 
@@ -239,7 +251,8 @@ class IoctlPlayer {
     const MountCall reply = Exchange(request, directory.inode, call);
     CAIRN_CHECK(directory.calls->may_change == directory.may_change);
     // Only a name can keep a complete request from reaching the file system.
-    CAIRN_CHECK(!files_.allowed.request || has_name || call.method == kAllowChangesMethod);
+    CAIRN_CHECK(!files_.allowed.request || has_name || call.method == kAllowChangesMethod ||
+                call.method == kRedirectMethod);
     CAIRN_CHECK((reply.code == 0) == (is_complete ? has_key || files_.response : is_valid));
     directory.unfetched = files_.response.value_or("");
     if (reply.code == 0) return CheckNextPart(directory, reply);

@@ -45,6 +45,25 @@ TEST_F(LossLogTest, NobodyUsesUpTheLossOfAnotherUserOrDirectory) {
   EXPECT_EQ(log_.TakeBelow(1000, kHome).count, 1U);
 }
 
+TEST_F(LossLogTest, AJobHearsOfItsOwnLossesSinceItBeganHoweverOftenOthersAsk) {
+  Lose(20, "earlier");
+  WrittenFiles job{{InodeId(20), InodeId(21)}, log_.newest()};
+  Lose(22, "foreign");
+  EXPECT_EQ(log_.ListOf(job).count, 0U);
+  Lose(21, "own");
+  EXPECT_EQ(log_.TakeBelow(0, kHome).count, 3U);
+  EXPECT_THAT(log_.ListOf(job).paths, ::testing::ElementsAre("/home/own"));
+  job.includes_all = true;
+  EXPECT_EQ(log_.ListOf(job).count, 2U);
+}
+
+TEST_F(LossLogTest, LostChangesOfNamesCountForEveryJob) {
+  const WrittenFiles job{{}, log_.newest()};
+  log_.RecordChanges({kHome}, {"/home/new"}, v1::MountLoss::CAUSE_SESSION_LOST);
+  EXPECT_EQ(log_.ListOf(job).count, 1U);
+  EXPECT_EQ(log_.ListOf({{}, log_.newest()}).count, 0U);
+}
+
 TEST_F(LossLogTest, APeekUsesNoLossUp) {
   Lose(20, "a");
   EXPECT_EQ(log_.PeekBelow(0, kHome).count, 1U);

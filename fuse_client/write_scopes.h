@@ -1,0 +1,81 @@
+// Records which files a job has written: a process and its descendants, from some moment on
+// (decision 0060).
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "client/file_system.h"
+#include "fuse_client/process_table.h"
+
+namespace cairn::fuse {
+
+// A scope belongs to a handle, and ends with it. Without scopes, this reads nothing from /proc.
+// Thread-safe.
+class WriteScopes {
+ public:
+  using ProcessReader = std::function<std::optional<ProcessIds>(uint32_t thread)>;
+  struct Actor {
+    uint32_t thread = 0;  // 0 outside the mount's PID namespace.
+    uint32_t uid = 0;
+  };
+
+  WriteScopes(MountedFileSystem& files, const Clock& clock, ProcessReader read_process)
+      : files_(files), clock_(clock), read_process_(std::move(read_process)) {}
+
+  // Replaces an earlier scope of the handle.
+  void Begin(uint64_t handle, Actor owner, bool includes_all);
+  // Returns nullopt if the handle has no scope.
+  std::optional<WrittenFiles> Collect(uint64_t handle);
+
+  // To be called after the write, and before its reply.
+  void OnWritten(Actor writer, InodeId file);
+  // Mapped pages name no process, so they count for the one that has opened the file.
+  void OnOpenedMappable(uint64_t handle, Actor opener, InodeId file);
+  void OnReleased(uint64_t handle);
+
+ private:
+  static constexpr size_t kMinFilesToPrune = 4096;
+
+  struct Lineage {
+    std::vector<uint32_t> processes;  // The thread's own, and its ancestors.
+    bool is_complete = false;
+    BootTime read{};
+  };
+  struct Scope {
+    uint32_t process = 0;
+    uint32_t uid = 0;
+    WrittenFiles start;                              // Has no inodes.
+    absl::flat_hash_map<InodeId, uint64_t> files{};  // With the number of the last write.
+    size_t prune_at = kMinFilesToPrune;
+  };
+  struct Mappable {
+    Actor opener;
+    InodeId file;
+  };
+
+  std::shared_ptr<const Lineage> FindLineage(uint32_t thread) ABSL_LOCKS_EXCLUDED(mu_);
+  std::shared_ptr<const Lineage> FindCached(uint32_t thread) ABSL_LOCKS_EXCLUDED(mu_);
+  // `is_calling` says that the thread still exists.
+  void Add(Actor actor, InodeId file, bool is_calling);
+  void ForgetSettled(uint64_t handle);
+
+  MountedFileSystem& files_;
+  const Clock& clock_;
+  const ProcessReader read_process_;
+  std::atomic<bool> has_scopes_{false};
+
+  absl::Mutex mu_;  // Not held while /proc or the file system is called.
+  absl::flat_hash_map<uint64_t, Scope> scopes_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<uint64_t, Mappable> mappable_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<uint32_t, std::shared_ptr<const Lineage>> lineages_ ABSL_GUARDED_BY(mu_);
+  uint64_t writes_ ABSL_GUARDED_BY(mu_) = 0;
+};
+
+}  // namespace cairn::fuse
