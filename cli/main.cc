@@ -13,10 +13,18 @@ namespace {
 void Interrupted(int) {
   _exit(static_cast<int>(cairn::ExitCode::kInterrupted));
 }
+
+void Terminated(int number) {
+  _exit(128 + number);
+}
 }  // namespace
 
 int main(int argc, char** argv) {
   std::signal(SIGINT, Interrupted);
+  // Process 1, as in a container, ignores the signals that it does not handle.
+  if (::getpid() == 1) {
+    for (const int number : {SIGHUP, SIGQUIT, SIGTERM}) std::signal(number, Terminated);
+  }
   // What gRPC has to say about a server that is down, we say in one line.
   ::setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);
   const cairn::Console console{std::cout, std::cerr, ::isatty(STDOUT_FILENO) == 1,

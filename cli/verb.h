@@ -48,6 +48,7 @@ void AddPutVerb(CLI::App& app, Action& chosen);
 void AddTxnVerb(CLI::App& app, Action& chosen);
 void AddRegisterVerb(CLI::App& app, Action& chosen);
 void AddQueueVerbs(CLI::App& app, Action& chosen);
+void AddQueueDeadVerb(CLI::App& queue, Action& chosen);
 void AddQueueWorkVerb(CLI::App& queue, Action& chosen);
 void AddFreezeVerb(CLI::App& app, Action& chosen);
 void AddThawVerb(CLI::App& app, Action& chosen);

@@ -4,6 +4,8 @@
 
 #include "cli/coordination/transaction_caller.h"
 #include "cli/coordination/transaction_text.h"
+#include "cli/files/frozen_trees.h"
+#include "cli/mounts/mount_sync.h"
 #include "cli/verb.h"
 #include "common/printable.h"
 
@@ -19,6 +21,7 @@ constexpr Duration kClosesPollInterval = std::chrono::milliseconds(50);
 struct FreezeOptions {
   std::string path;
   std::string notice = "60s";
+  bool list = false;
   bool no_wait = false;
   bool json = false;
 };
@@ -55,12 +58,16 @@ Result<v1::StepResult> FreezeAfterCloses(TransactionCaller& caller, const v1::St
 }
 
 Result<ExitCode> RunFreezeVerb(const FreezeOptions& options, const Console& console) {
+  if (options.list) {
+    RETURN_IF_ERROR(PrintFrozenTrees(options.path, options.json, console));
+    return ExitCode::kOk;
+  }
   ASSIGN_OR_RETURN(const uint32_t seconds, ParseStepSeconds(options.notice));
   if (seconds > kLongestFreezeNoticeSeconds) {
     return Fail(ErrorCode::kInvalidArgument, "the notice must be from a second to an hour");
   }
   ASSIGN_OR_RETURN(TransactionCaller caller, TransactionCaller::Open(options.path));
-  RETURN_IF_ERROR(caller.Sync());
+  RETURN_IF_ERROR(SyncAtOrBelow(caller.directory().string()));
   v1::Step freeze = StepAt(v1::Step::FREEZE, "");
   freeze.set_seconds(seconds);
   ASSIGN_OR_RETURN(const v1::StepResult top, FreezeAfterCloses(caller, freeze));
@@ -99,6 +106,9 @@ void AddFreezeVerb(CLI::App& app, Action& chosen) {
                   "Readers go on so long without a leader, and a thaw takes so long; up to 1h")
       ->type_name("DURATION")
       ->capture_default_str();
+  verb.add_flag("--list", options->list,
+                "List the frozen trees that contain the path or lie below it")
+      ->excludes("--notice");
   verb.add_flag("--json", options->json, "Answer in JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunFreezeVerb(*options, console); };

@@ -166,7 +166,7 @@ Result<ExitCode> RunPutVerb(const PutOptions& options, const Console& console) {
   if (options.json) {
     PrintJson({{"path", path}, {"tag", result.tag()}}, console);
   } else {
-    console.out << (options.sequential ? path : result.tag()) << "\n";
+    console.out << (options.sequential ? WithoutControls(path) : result.tag()) << "\n";
   }
   return ExitCode::kOk;
 }

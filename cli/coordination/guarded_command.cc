@@ -12,22 +12,22 @@
 #include <array>
 #include <cerrno>
 #include <cstdlib>
-#include <filesystem>
-#include <map>
-#include <sstream>
+#include <set>
 #include <thread>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/notification.h"
 #include "common/await.h"
 #include "common/printable.h"
-#include "common/proc_file.h"
 
 namespace cairn {
 namespace {
 
 using EndCause = CommandEnd::Cause;
+
+constexpr Duration kCleanUpTime = std::chrono::seconds(90);  // The default of systemd.
+// systemd signals one process after the other.
+constexpr Duration kSignalsArriveWithin = std::chrono::milliseconds(100);
 
 // What the guard is told. It passes a signal on, or else it learns how the lock stands.
 struct GuardOrder {
@@ -50,61 +50,11 @@ int PollMilliseconds(Duration time) {
   return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(time).count());
 }
 
-int ShellCodeOf(int status) {
-  return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-}
-
-// It walks the whole tree, because a process that hangs in a mount does not pass its children on.
-void KillDescendantsOnce() {
-  std::multimap<pid_t, pid_t> children;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
-       entry.increment(error)) {
-    pid_t process = 0;
-    if (!absl::SimpleAtoi(entry->path().filename().string(), &process)) continue;
-    const std::string stat = ReadProcFile((entry->path() / "stat").string());
-    std::istringstream fields(stat.substr(stat.rfind(')') + 1));
-    char state = 0;
-    pid_t parent = 0;
-    if (fields >> state >> parent) children.emplace(parent, process);
-  }
-  for (std::vector<pid_t> parents{::getpid()}; !parents.empty();) {
-    const auto [first, last] = children.equal_range(parents.back());
-    parents.pop_back();
-    for (auto child = first; child != last; ++child) {
-      ::kill(child->second, SIGKILL);
-      parents.push_back(child->second);
-    }
-    children.erase(first, last);
-  }
-}
-
-sigset_t ChildSignal() {
-  sigset_t set{};
-  ::sigemptyset(&set);
-  ::sigaddset(&set, SIGCHLD);
-  return set;
-}
-
-// The lock must outlast every process that may still write, so this waits for the last of them.
-void EndAllDescendants() {
-  const sigset_t child_signal = ChildSignal();
-  const timespec pause{.tv_sec = 0, .tv_nsec = 100'000'000};
-  const auto has_children = [] {
-    pid_t reaped = 1;
-    while (reaped > 0) reaped = ::waitpid(-1, nullptr, WNOHANG);
-    return reaped == 0;
-  };
-  while (has_children()) {
-    KillDescendantsOnce();
-    ::sigtimedwait(&child_signal, nullptr, &pause);
-  }
-}
-
 // If it fails, it writes the errno to `report`.
 [[noreturn]] void BecomeCommand(const GuardedCommand& command, const sigset_t& mask, int report) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (command.input >= 0) ::dup2(command.input, STDIN_FILENO);
+  if (command.tail != nullptr) command.tail->Redirect();
   if (command.output >= 0) ::dup2(command.output, STDOUT_FILENO);
   if (command.inherited >= 0) ::fcntl(command.inherited, F_SETFD, 0);
   for (const auto& [name, value] : command.environment) {
@@ -120,32 +70,77 @@ void EndAllDescendants() {
   ::_exit(error == ENOENT ? 127 : 126);
 }
 
-CommandEnd WatchOverCommand(const GuardedCommand& command, pid_t child, int orders, int children) {
-  Deadline confirmed = command.confirmed;
-  while (true) {
-    int status = 0;
-    for (pid_t ended = 0; (ended = ::waitpid(-1, &status, WNOHANG)) > 0;) {
-      if (ended == child) return {.exit_code = ShellCodeOf(status)};
-    }
-    if (command.timeout && command.timeout->Passed()) return {.cause = EndCause::kTimedOut};
-    if (confirmed.Passed()) return {.cause = EndCause::kUnconfirmed};
-    // The time of poll(2) stands still while the host is suspended, and that of a deadline runs on.
-    const Duration wait = std::min(
-        {kLockCheckInterval, confirmed.Left(), command.timeout.value_or(confirmed).Left()});
-    std::array<pollfd, 2> events{{{orders, POLLIN, 0}, {children, POLLIN, 0}}};
-    ::poll(events.data(), events.size(), PollMilliseconds(wait));
-    signalfd_siginfo ignored{};
-    if (events[1].revents != 0 && ::read(children, &ignored, sizeof(ignored)) < 0) continue;
-    if (events[0].revents == 0) continue;
-    GuardOrder order;
-    if (!ReceivePacket(orders, order) || order.is_lost) return {.cause = EndCause::kLockLost};
-    if (order.signal == 0) confirmed = order.confirmed;
-    if (order.signal != 0) ::kill(child, order.signal);
-  }
+bool IsStopSignal(int number) {
+  return number != SIGUSR1 && number != SIGUSR2;
 }
 
-[[noreturn]] void BecomeGuard(const GuardedCommand& command, const sigset_t& mask, int orders) {
+// The guard's view of the command. `orders` and `children` are descriptors to wait on.
+class CommandWatch {
+ public:
+  CommandWatch(const GuardedCommand& command, pid_t child, int orders, int children)
+      : command_(command), child_(child), orders_(orders), children_(children) {}
+
+  CommandEnd AwaitCommand() {
+    while (true) {
+      int status = 0;
+      for (pid_t ended = 0; (ended = ::waitpid(-1, &status, WNOHANG)) > 0;) {
+        if (ended != child_) continue;
+        child_ = 0;
+        return {.exit_code = ShellCodeOf(status)};
+      }
+      if (const std::optional<EndCause> cause = Wait()) return {.cause = *cause};
+    }
+  }
+
+  // After a stop signal, a shell ends at once while the programs that it has started clean up.
+  EndCause AwaitCleanUp(const GroupWitness& witness) {
+    if (!ReapChildren() || (!is_stopping_ && witness.stop_signal() == 0)) return EndCause::kExited;
+    std::this_thread::sleep_for(kSignalsArriveWithin);
+    std::set<pid_t> asked;
+    for (const Deadline end = Deadline::After(kCleanUpTime); ReapChildren() && !end.Passed();) {
+      AskOrphansToStop(witness, asked);
+      if (const std::optional<EndCause> cause = Wait()) return *cause;
+    }
+    return EndCause::kExited;
+  }
+
+ private:
+  // Returns a cause if all processes must be killed now.
+  std::optional<EndCause> Wait() {
+    if (command_.timeout && command_.timeout->Passed()) return EndCause::kTimedOut;
+    if (confirmed_.Passed()) return EndCause::kUnconfirmed;
+    // The time of poll(2) stands still while the host is suspended, and that of a deadline runs on.
+    const Duration wait = std::min(
+        {kLockCheckInterval, confirmed_.Left(), command_.timeout.value_or(confirmed_).Left()});
+    std::array<pollfd, 2> events{{{orders_, POLLIN, 0}, {children_, POLLIN, 0}}};
+    ::poll(events.data(), events.size(), PollMilliseconds(wait));
+    signalfd_siginfo ignored{};
+    if (events[1].revents != 0 && ::read(children_, &ignored, sizeof(ignored)) < 0)
+      return std::nullopt;
+    if (events[0].revents == 0) return std::nullopt;
+    GuardOrder order;
+    if (!ReceivePacket(orders_, order) || order.is_lost) return EndCause::kLockLost;
+    if (order.signal == 0) {
+      confirmed_ = order.confirmed;
+    } else if (child_ != 0) {
+      is_stopping_ |= IsStopSignal(order.signal);
+      ::kill(child_, order.signal);
+    }
+    return std::nullopt;
+  }
+
+  const GuardedCommand& command_;
+  pid_t child_;  // 0 once it has ended.
+  const int orders_;
+  const int children_;
+  Deadline confirmed_ = command_.confirmed;
+  bool is_stopping_ = false;
+};
+
+[[noreturn]] void BecomeGuard(const GuardedCommand& command, const GroupWitness& witness,
+                              const sigset_t& mask, int orders) {
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  if (command.tail != nullptr) command.tail->CloseReaders();
   const sigset_t child_signal = ChildSignal();
   ::pthread_sigmask(SIG_BLOCK, &child_signal, nullptr);
   const int children = ::signalfd(-1, &child_signal, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -156,9 +151,12 @@ CommandEnd WatchOverCommand(const GuardedCommand& command, pid_t child, int orde
   if (child == 0) BecomeCommand(command, mask, report[1]);
   CommandEnd end{.exit_code = 126, .start_error = errno};
   if (child > 0) {
-    end = WatchOverCommand(command, child, orders, children);
+    ::setpgid(0, 0);  // SIGKILL to the worker's group must leave somebody to end the rest.
+    CommandWatch watch(command, child, orders, children);
+    end = watch.AwaitCommand();
+    if (end.cause == EndCause::kExited) end.cause = watch.AwaitCleanUp(witness);
     ReceivePacket(report[0], end.start_error);
-    EndAllDescendants();
+    EndAllDescendants();  // The lock must outlast every process that may still write.
   }
   SendPacket(orders, end);
   ::_exit(0);
@@ -180,7 +178,7 @@ std::optional<CommandEnd> AwaitGuard(int guard, const HeldSignals& signals) {
     ::poll(events.data(), events.size(), -1);
     const std::optional<HeldSignals::Signal> signal = signals.Take(Duration::zero());
     if (!signal) continue;
-    if (signal->number != SIGUSR1 && signal->number != SIGUSR2) stop_signal = signal->number;
+    if (IsStopSignal(signal->number)) stop_signal = signal->number;
     if (!signal->is_from_terminal) SendPacket(guard, GuardOrder{.signal = signal->number});
   }
   CommandEnd end;
@@ -220,7 +218,8 @@ std::optional<HeldSignals::Signal> HeldSignals::Take(Duration wait) const {
   return Signal{number, info.ssi_code == SI_KERNEL && number != SIGHUP};
 }
 
-Result<CommandEnd> RunGuarded(const GuardedCommand& command, const HeldSignals& signals) {
+Result<CommandEnd> RunGuarded(const GuardedCommand& command, const HeldSignals& signals,
+                              const GroupWitness& witness) {
   std::array<int, 2> pair{};
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair.data()) != 0) {
     return Fail(Status::FromErrno(errno, "socketpair"));
@@ -232,8 +231,9 @@ Result<CommandEnd> RunGuarded(const GuardedCommand& command, const HeldSignals& 
   const pid_t guard = ::fork();
   if (guard < 0) return Fail(Status::FromErrno(errno, "fork"));
   (guard == 0 ? to_guard : to_parent) = Descriptor();
-  if (guard == 0) BecomeGuard(command, signals.mask_before(), to_parent.get());
+  if (guard == 0) BecomeGuard(command, witness, signals.mask_before(), to_parent.get());
 
+  if (command.tail != nullptr) command.tail->Start();
   absl::Notification ended;
   std::thread confirmer(KeepConfirming, std::cref(command), to_guard.get(), std::cref(ended));
   const std::optional<CommandEnd> end = AwaitGuard(to_guard.get(), signals);

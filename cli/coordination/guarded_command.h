@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "cli/coordination/output_tail.h"
+#include "cli/coordination/process_tree.h"
 #include "common/clock.h"
 #include "common/descriptor.h"
 #include "common/status.h"
@@ -46,7 +48,8 @@ struct GuardedCommand {
   std::vector<std::pair<std::string, std::string>> environment{};  // It adds to this process's.
   int input = -1;  // If they are set, these become standard input and output.
   int output = -1;
-  int inherited = -1;  // This one stays open in the command.
+  OutputTail* tail = nullptr;  // RunGuarded() starts it.
+  int inherited = -1;          // This one stays open in the command.
   // The lock is known to be held until then, and each good answer of `is_held` moves that on.
   Deadline confirmed = Deadline::After(kLongestUnconfirmedLock);
   std::optional<Deadline> timeout{};
@@ -62,11 +65,12 @@ struct CommandEnd {
   int stop_signal = 0;  // This process was asked to end, and has passed that on.
 };
 
-// Returns when the command and all its descendants are gone: those that outlive it are killed. A
-// guard process stands between this one and the command. It kills them also if this process is
-// killed or hangs, and it keeps all descriptors, and thus the lock, until they are gone.
-// REQUIRES: this process has one thread.
-Result<CommandEnd> RunGuarded(const GuardedCommand& command, const HeldSignals& signals);
+// Returns when the command and all its descendants are gone: those that outlive it are killed,
+// after a stop signal with 90 s to clean up. A guard process stands between this one and the
+// command. It kills them also if this process is killed or hangs, and it keeps all descriptors, and
+// thus the lock, until they are gone. REQUIRES: this process has one thread.
+Result<CommandEnd> RunGuarded(const GuardedCommand& command, const HeldSignals& signals,
+                              const GroupWitness& witness);
 
 // Says why the command was ended or did not start. It is empty if the command ended by itself.
 std::string CommandEndText(const GuardedCommand& command, const CommandEnd& end);

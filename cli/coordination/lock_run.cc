@@ -6,6 +6,7 @@
 #include <cerrno>
 
 #include "cli/coordination/guarded_command.h"
+#include "cli/coordination/lock_file.h"
 #include "cli/coordination/transaction_caller.h"
 #include "cli/mounts/mount_sync.h"
 #include "cli/verb.h"
@@ -22,6 +23,7 @@ struct LockRunOptions {
   bool shared = false;
   bool no_wait = false;
   bool no_sync = false;
+  bool sync_mount = false;
   bool json = false;
 };
 
@@ -92,8 +94,8 @@ Result<bool> HoldsLockToken(int file, uint64_t token, Duration patience) {
   return held && *held == token;
 }
 
-Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file,
-                              const std::string& mount_point, const Console& console) {
+Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, const WriteScope& scope,
+                              const Console& console) {
   const auto report_loss = [&](const std::string& cause) {
     return ReportWithCode(ExitCode::kLockLost, Printable(options.path) + ": " + cause, options.json,
                           console);
@@ -103,24 +105,38 @@ Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file,
     return report_loss("the lock was lost before the command began");
   }
   RETURN_IF_ERROR(token);
-  const GuardedCommand command{
-      .words = SplitCommandWords(options.command),
-      .environment = {{"CAIRN_LOCK_TOKEN", std::to_string(*token)}},
-      .inherited = file,
-      .is_held = [&] { return HoldsLockToken(file, *token, Duration::zero()); }};
+  // A command may remove the file as its last step, so one check without it does not count.
+  int checks_without_file = 0;
+  const auto holds_lock = [&]() -> Result<bool> {
+    Result<bool> is_held = HoldsLockToken(file, *token, Duration::zero());
+    if (is_held != true) return is_held;
+    checks_without_file = HasLeftPath(file, options.path) ? checks_without_file + 1 : 0;
+    return checks_without_file < 2;
+  };
+  const GuardedCommand command{.words = SplitCommandWords(options.command),
+                               .environment = {{"CAIRN_LOCK_TOKEN", std::to_string(*token)}},
+                               .inherited = file,
+                               .is_held = holds_lock};
   const HeldSignals signals;
-  ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals));
+  ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals, GroupWitness()));
   const std::string cause = CommandEndText(command, end);
-  if (end.cause != CommandEnd::Cause::kExited) return report_loss(cause);
+  if (end.cause != CommandEnd::Cause::kExited)
+    return report_loss(checks_without_file > 0 ? "the file was removed or replaced and " + cause
+                                               : cause);
   const auto code = static_cast<ExitCode>(end.exit_code);
   if (!cause.empty()) return ReportWithCode(code, cause, options.json, console);
 
+  const bool has_rival = HasRivalLockFile(file, options.path);
   // The command's exit code counts only if its writes were on disk while the lock was still held.
-  const Status synced = options.no_sync ? OkStatus() : SyncMountAt(mount_point);
+  const Result<SyncAnswer> synced = options.no_sync ? SyncAnswer() : scope.Sync();
   const Result<bool> is_held = HoldsLockToken(file, *token, kLongestUnconfirmedLock);
   if (!is_held) return report_loss("after the command, " + is_held.error().message());
   if (!*is_held) return report_loss("the lock was lost before the command's work was safe");
   RETURN_IF_ERROR(synced);
+  RETURN_IF_ERROR(StatusOfSync(*synced));
+  if (has_rival)
+    return report_loss(
+        "the file was removed during the command, and another process has locked a new one");
   // A close would return before the lock is free.
   ::flock(file, LOCK_UN);
   return code;
@@ -128,10 +144,21 @@ Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file,
 
 Result<ExitCode> RunLockRun(const LockRunOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const std::string mount_point, FindMountPointOfLock(options.path));
+  if (const auto found = FindLocalFile(options.path);
+      found && found->inode >= kFirstInodeInSnapshots) {
+    return Fail(ErrorCode::kReadOnly,
+                "{} lies in a snapshot, where no lock excludes another host: lock a live file",
+                Printable(options.path));
+  }
   const Result<Descriptor> file = TakeRunLock(options);
-  if (file) return RunUnderLock(options, file->get(), mount_point, console);
-  if (file.error().code() != ErrorCode::kWouldBlock) return Fail(file.error());
-  return ReportWithCode(ExitCode::kConditionFailed, file.error().message(), options.json, console);
+  if (!file && file.error().code() == ErrorCode::kWouldBlock)
+    return ReportWithCode(ExitCode::kConditionFailed, file.error().message(), options.json,
+                          console);
+  RETURN_IF_ERROR(file);
+  AwaitHolderOfRemovedFile(file->get(), options.path);
+  ASSIGN_OR_RETURN(const WriteScope scope,
+                   WriteScope::Begin(file->get(), mount_point, options.sync_mount));
+  return RunUnderLock(options, file->get(), scope, console);
 }
 
 }  // namespace
@@ -149,7 +176,10 @@ void AddLockRunVerb(CLI::App& lock, Action& chosen) {
   verb.add_flag("--shared", options->shared, "Let others with --shared run at the same time");
   verb.add_flag("--no-wait", options->no_wait, "Fail if another holds the lock");
   verb.add_flag("--no-sync", options->no_sync,
-                "Unlock without bringing the mount's writes to disk");
+                "Unlock without syncing what the command has written");
+  verb.add_flag("--sync-mount", options->sync_mount,
+                "Also sync other processes' writes, as for 'docker run'")
+      ->excludes("--no-sync");
   verb.add_flag("--json", options->json, "Tell a failure in JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunLockRun(*options, console); };

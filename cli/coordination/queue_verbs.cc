@@ -137,7 +137,7 @@ Result<ExitCode> RunQueuePut(const QueueOptions& options, const Console& console
                 "the name of a job is not empty, has no slash and does not begin with a dot");
   }
   ASSIGN_OR_RETURN(TransactionCaller caller, TransactionCaller::Open(options.path));
-  RETURN_IF_ERROR(caller.FetchQueue());
+  RETURN_IF_ERROR(caller.CheckIsQueue());
   if (options.lines) return PutJobLines(caller, options.json, console);
   v1::TransactRequest request;
   if (options.name) *request.add_conditions() = ConditionAt(v1::Condition::ABSENT, name);
@@ -153,7 +153,7 @@ Result<ExitCode> RunQueuePut(const QueueOptions& options, const Console& console
   const std::string path =
       (std::filesystem::path(options.path) / PathOfResult(put, response.results(0))).string();
   if (options.json) PrintJson({{"path", path}}, console);
-  if (!options.json) console.out << path << "\n";
+  if (!options.json) console.out << WithoutControls(path) << "\n";
   return ExitCode::kOk;
 }
 
@@ -211,6 +211,7 @@ void AddQueueVerbs(CLI::App& app, Action& chosen) {
   finish(put, RunQueuePut);
 
   AddQueueWorkVerb(queue, chosen);
+  AddQueueDeadVerb(queue, chosen);
   CLI::App& ls = *queue.add_subcommand("ls", "Counts the jobs, and tells the age of the next");
   ls.add_option("directory", options->paths, "One or more queues")->required();
   finish(ls, RunQueueLs);

@@ -5,18 +5,24 @@
 #include <cerrno>
 #include <nlohmann/json.hpp>
 #include <thread>
+#include <utility>
 
 #include "cli/coordination/contents.h"
 #include "cli/coordination/guarded_command.h"
+#include "cli/coordination/job_failure.h"
 #include "cli/coordination/transaction_caller.h"
 #include "cli/coordination/transaction_text.h"
+#include "cli/coordination/worker_pool.h"
+#include "cli/mounts/mount_sync.h"
 #include "cli/verb.h"
 #include "common/backoff.h"
+#include "common/barriers.h"
 #include "common/printable.h"
 
 namespace cairn {
 namespace {
 
+constexpr int kMaxParallelJobs = 1024;
 constexpr uint32_t kIdleWorkerWaitMs = 15'000;
 // Another worker may take the delayed job that this one waits for, and nothing tells of that.
 constexpr uint32_t kLastJobsWaitMs = 1000;
@@ -30,13 +36,18 @@ struct WorkOptions {
   bool once = false;
   bool until_empty = false;
   bool no_sync = false;
+  bool sync_mount = false;
   bool json = false;
+  uint32_t jobs = 1;
+
+  bool outlasts_outages() const { return !once && !until_empty; }
 };
 
 struct JobAttempt {
   ExitCode code = ExitCode::kOk;
   std::string failure{};  // It is empty if the job is done.
   bool is_last = false;   // The worker was asked to end, or its command cannot be started.
+  std::string output{};   // Only its end.
 };
 
 class QueueWorker {
@@ -66,6 +77,8 @@ class QueueWorker {
       add(results);
     }
     ASSIGN_OR_RETURN(owner_, TransactionCaller::OpenAbove(places));
+    if (options_.results && AreOwnMountsUnknown(options_.path))
+      return UnknownMountsError(*options_.results);
     queue_prefix_ = places.steps(0).path();
     results_prefix_ = places.steps(places.steps_size() - 1).path();
     return OkStatus();
@@ -83,11 +96,7 @@ class QueueWorker {
     const HeldSignals signals;
     ASSIGN_OR_RETURN(const JobAttempt attempt, Attempt(job, signals));
     Tell(job, attempt);
-    if (!attempt.failure.empty()) {
-      v1::Step release = StepAt(v1::Step::RELEASE, "");
-      release.set_inode(job.inode());
-      RETURN_IF_ERROR(owner_.Run(release));
-    }
+    if (!attempt.failure.empty()) RETURN_IF_ERROR(Release(job, attempt));
     return attempt.is_last || options_.once ? std::optional(attempt.code) : std::nullopt;
   }
 
@@ -108,7 +117,11 @@ class QueueWorker {
         continue;
       }
       RETURN_IF_ERROR(queue);
-      if (queue->ready() > 0) return true;
+      if (queue->ready() > 0 && !queue->is_blocked()) return true;
+      if (queue->is_blocked() && !std::exchange(has_reported_blocked_, true)) {
+        console_.err << fmt::format("cairn: leaving {} that this user may not read or remove\n",
+                                    CountText(queue->ready(), "job"));
+      }
       if (options_.until_empty && queue->delayed() == 0) return false;
       wait_ms = options_.until_empty ? kLastJobsWaitMs : kIdleWorkerWaitMs;
     }
@@ -126,6 +139,8 @@ class QueueWorker {
     if (opened.st_ino != job.inode()) return JobAttempt{ExitCode::kLockLost, "it was replaced"};
     ASSIGN_OR_RETURN(const Descriptor output,
                      options_.results ? OpenSpoolFile() : Result<Descriptor>(Descriptor()));
+    OutputTail tail;
+    RETURN_IF_ERROR(tail.Open(/*with_output=*/!output.is_open()));
     const GuardedCommand command{
         .words = SplitCommandWords(options_.command),
         .environment = {{"CAIRN_JOB", (owner_.directory() / path).string()},
@@ -134,15 +149,24 @@ class QueueWorker {
                         {"CAIRN_JOB_TOKEN", std::to_string(job.token())}},
         .input = input.get(),
         .output = output.get(),
+        .tail = &tail,
         .timeout = timeout,
         .is_held = [&] { return owner_.IsLocked(path, job.token()); }};
-    ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals));
+    ASSIGN_OR_RETURN(const WriteScope scope,
+                     WriteScope::Begin(input.get(), owner_.mount_point(), options_.sync_mount));
+    ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals, witness_));
     is_asked_to_end_ = end.stop_signal != 0;
+    RETURN_IF_ERROR(tail.Finish());
     JobAttempt attempt{static_cast<ExitCode>(end.exit_code), CommandEndText(command, end),
-                       is_asked_to_end_ || end.start_error != 0};
+                       is_asked_to_end_ || end.start_error != 0, tail.text()};
     if (end.cause != CommandEnd::Cause::kExited) {
       attempt.code = ExitCode::kLockLost;
     } else if (end.exit_code == 0) {
+      ASSIGN_OR_RETURN(attempt.failure, SyncOutput(scope, command, signals));
+      if (!attempt.failure.empty()) {
+        attempt.code = ExitCode::kFailed;
+        return attempt;
+      }
       ASSIGN_OR_RETURN(const bool is_done, Acknowledge(job, output));
       if (is_done) return attempt;
       attempt.code = ExitCode::kLockLost;
@@ -153,8 +177,35 @@ class QueueWorker {
     return attempt;
   }
 
+  // Returns what the job has lost, or "". An outage costs it no attempt while its time lasts.
+  Result<std::string> SyncOutput(const WriteScope& scope, const GuardedCommand& command,
+                                 const HeldSignals& signals) {
+    while (!options_.no_sync) {
+      ASSIGN_OR_RETURN(const SyncAnswer answer, scope.Sync());
+      const Status synced = StatusOfSync(answer);
+      if (answer.unfinished == 0 && answer.halted == 0) return synced.message();
+      is_asked_to_end_ |= signals.Take(kWorkerPauseAfterError).has_value();
+      if (answer.halted != 0 || is_asked_to_end_ || !options_.outlasts_outages() ||
+          !command.is_held().value_or(true))
+        return Fail(synced);
+      console_.err << fmt::format("cairn: {}; the worker keeps the job\n", synced.message());
+    }
+    return "";
+  }
+
+  // The record is only for people, and a cluster before version 4 refuses it.
+  Status Release(const v1::StepResult& job, const JobAttempt& attempt) {
+    v1::Step record = StepAt(v1::Step::RECORD_FAILURE, queue_prefix_);
+    record.set_inode(job.inode());
+    record.set_data(DescribeJobFailure(job.attempts(), static_cast<int>(attempt.code),
+                                       attempt.failure, attempt.output));
+    (void)owner_.Run(record).has_value();
+    v1::Step release = StepAt(v1::Step::RELEASE, "");
+    release.set_inode(job.inode());
+    return internal::StatusOf(owner_.Run(release));
+  }
+
   Result<bool> Acknowledge(const v1::StepResult& job, const Descriptor& output) {
-    if (!options_.no_sync) RETURN_IF_ERROR(owner_.Sync());
     v1::TransactRequest publication;
     StagedContents result(owner_.descriptor());
     if (output.is_open()) {
@@ -184,16 +235,17 @@ class QueueWorker {
   const Console& console_;
   uint32_t timeout_seconds_ = 0;
   bool is_asked_to_end_ = false;
+  bool has_reported_blocked_ = false;
+  const GroupWitness witness_;
   TransactionCaller queue_;
   TransactionCaller owner_;   // Its directory has the queue and the results at or below it.
   std::string queue_prefix_;  // These begin there, and are empty or end with a slash.
   std::string results_prefix_;
 };
 
-Result<ExitCode> RunQueueWork(const WorkOptions& options, const Console& console) {
+Result<ExitCode> RunOneWorker(const WorkOptions& options, const Console& console) {
   QueueWorker worker(options, console);
   RETURN_IF_ERROR(worker.Open());
-  const bool outlasts_outages = !options.once && !options.until_empty;
   for (Status status;;) {
     if (status.ok()) {
       const Result<std::optional<ExitCode>> end = worker.TakeAndWork();
@@ -204,12 +256,23 @@ Result<ExitCode> RunQueueWork(const WorkOptions& options, const Console& console
     // An unknown outcome does no harm here: the job is either done or comes again.
     const bool goes_on = status.code() == ErrorCode::kOutcomeUnknown
                              ? !options.once
-                             : outlasts_outages && IsTransient(status.code());
+                             : options.outlasts_outages() && IsTransient(status.code());
     if (!goes_on || worker.is_asked_to_end()) return Fail(status);
     console.err << fmt::format("cairn: {}; the worker goes on\n", status.message());
     std::this_thread::sleep_for(kWorkerPauseAfterError);
     status = worker.Open();
   }
+}
+
+Result<ExitCode> RunQueueWork(const WorkOptions& options, const Console& console) {
+  if (options.jobs == 1) return RunOneWorker(options, console);
+  RETURN_IF_ERROR(QueueWorker(options, console).Open());  // A wrong option is reported once.
+  return RunWorkerProcesses(options.jobs, [&] {
+    const Result<ExitCode> code = RunOneWorker(options, console);
+    if (!code) PrintFailure(code.error(), ExitCodeOf(code.error()), options.json, console);
+    console.out.flush();
+    return code ? *code : ExitCodeOf(code.error());
+  });
 }
 
 }  // namespace
@@ -232,8 +295,13 @@ void AddQueueWorkVerb(CLI::App& queue, Action& chosen) {
       ->type_name("DURATION");
   verb.add_flag("--once", options->once, "End after one job, with the command's exit code");
   verb.add_flag("--until-empty", options->until_empty, "End when no job is ready or delayed");
-  verb.add_flag("--no-sync", options->no_sync,
-                "Remove a job without bringing the mount's writes to disk");
+  verb.add_flag("--no-sync", options->no_sync, "Remove a job without syncing what it has written");
+  verb.add_flag("--sync-mount", options->sync_mount,
+                "Also sync other processes' writes, as for 'docker run'")
+      ->excludes("--no-sync");
+  verb.add_option("-j,--jobs", options->jobs, "Run up to this many jobs at once")
+      ->check(CLI::Range(1, kMaxParallelJobs))
+      ->excludes("--once");
   verb.add_flag("--json", options->json, "A line of JSON for each attempt");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunQueueWork(*options, console); };

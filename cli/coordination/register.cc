@@ -54,7 +54,7 @@ class FileRegistration {
                         {"CAIRN_REGISTRATION_TOKEN", std::to_string(file_.token())}},
         .is_held = [this] { return caller_.IsLocked(path_, file_.token()); }};
     const HeldSignals signals;
-    ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals));
+    ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals, GroupWitness()));
     const std::string cause = CommandEndText(command, end);
     if (end.cause != CommandEnd::Cause::kExited) {
       return ReportWithCode(ExitCode::kLockLost, Printable(shown_) + ": " + cause, options_.json,
@@ -71,7 +71,7 @@ class FileRegistration {
     if (options_.json) {
       PrintJson({{"path", shown_}, {"token", std::to_string(file_.token())}}, console_);
     } else {
-      console_.out << shown_ << "\n";
+      console_.out << WithoutControls(shown_) << "\n";
     }
     console_.out.flush();
     while (!signals.Take(kLockCheckInterval)) {

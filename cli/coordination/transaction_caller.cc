@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "cli/coordination/transaction_paths.h"
@@ -12,7 +13,8 @@
 
 namespace cairn {
 
-Result<TransactionCaller> TransactionCaller::Open(const std::string& directory) {
+Result<TransactionCaller> TransactionCaller::Open(const std::string& directory,
+                                                  const std::string& near) {
   TransactionCaller caller;
   // With the slash, this follows a symbolic link.
   const Result<LocalFile> typed = FindLocalFile(directory.empty() ? "" : directory + "/");
@@ -28,13 +30,14 @@ Result<TransactionCaller> TransactionCaller::Open(const std::string& directory) 
   }
   caller.mount_point_ = mount->mount_point;
   const LocalFile opened{.inode = 0, .mode = S_IFDIR, .mount_source = mount->source};
-  ASSIGN_OR_RETURN(caller.mount_, MountCaller::Open(place, opened));
+  ASSIGN_OR_RETURN(caller.mount_, MountCaller::Open(place, opened, near));
   return caller;
 }
 
 Result<TransactionCaller> TransactionCaller::OpenAbove(v1::TransactRequest& request) {
   ASSIGN_OR_RETURN(const std::filesystem::path directory, MovePathsBelowOneDirectory(request));
-  return Open(directory.string());
+  const std::string near = request.steps().empty() ? "" : request.steps(0).path();
+  return Open(directory.string(), (directory / near).string());
 }
 
 Result<TransactionCaller> TransactionCaller::OpenBelow(const std::string& path) const {
@@ -104,8 +107,26 @@ Result<v1::QueueStatus> TransactionCaller::FetchQueue(uint32_t wait_ms) const {
   return Fail(called.code(), "{}: {}", Printable(directory_.string()), called.message());
 }
 
-Status TransactionCaller::Sync() const {
-  return SyncMountAt(mount_point_);
+Status TransactionCaller::CheckIsQueue() const {
+  v1::GetQueueRequest request;
+  request.set_only_settings(true);
+  v1::QueueStatus queue;
+  const Status called = mount_.Call(v1::FILES_GET_QUEUE, request, queue);
+  if (called.ok()) return OkStatus();
+  return Status::Error(called.code(), "{}: {}", Printable(directory_.string()), called.message());
+}
+
+Status TransactionCaller::SyncSourcesOf(const v1::TransactRequest& request) const {
+  std::set<std::filesystem::path> paths;
+  for (const v1::Step& step : request.steps()) {
+    const std::filesystem::path target = directory_ / step.path();
+    if (!step.source().empty()) paths.insert(directory_ / step.source());
+    if (step.kind() == v1::Step::EXCHANGE) paths.insert(target);
+    if (step.kind() == v1::Step::SYMLINK)
+      paths.insert((target.parent_path() / step.data()).lexically_normal());
+  }
+  for (const std::filesystem::path& path : paths) RETURN_IF_ERROR(SyncAtOrBelow(path.string()));
+  return OkStatus();
 }
 
 v1::Step StepAt(v1::Step::Kind kind, const std::string& path) {

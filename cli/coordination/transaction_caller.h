@@ -18,8 +18,8 @@ namespace cairn {
 // transactions. Thread-compatible.
 class TransactionCaller {
  public:
-  // Symbolic links in `directory` are followed.
-  static Result<TransactionCaller> Open(const std::string& directory);
+  // Symbolic links in `directory` are followed. `near` is as in MountCaller.
+  static Result<TransactionCaller> Open(const std::string& directory, const std::string& near = "");
   // Opens the deepest directory that has all paths of the request below it, and rewrites them to
   // begin there.
   static Result<TransactionCaller> OpenAbove(v1::TransactRequest& request);
@@ -38,11 +38,15 @@ class TransactionCaller {
                             v1::TransactRequest more = {});
   // Tells of the directory itself.
   Result<v1::QueueStatus> FetchQueue(uint32_t wait_ms = 0) const;
+  // Needs no permission to list the queue.
+  Status CheckIsQueue() const;
 
-  // Brings all writes of the mount to disk.
-  Status Sync() const;
+  // Syncs what the steps move, link or point at: a name that survives a power cut must not stand
+  // for bytes that did not.
+  Status SyncSourcesOf(const v1::TransactRequest& request) const;
 
   const std::filesystem::path& directory() const { return directory_; }
+  const std::string& mount_point() const { return mount_point_; }
   int descriptor() const { return mount_.descriptor(); }
 
  private:

@@ -118,7 +118,7 @@ void PrintTxnResults(const v1::TransactRequest& typed, const v1::TransactRespons
   for (int i = 0; i < typed.steps_size(); ++i) {
     const std::string path = PathOfResult(typed.steps(i), response.results(i));
     results.push_back({{"path", path}, {"tag", response.results(i).tag()}});
-    if (!json && typed.steps(i).is_sequential()) console.out << path << "\n";
+    if (!json && typed.steps(i).is_sequential()) console.out << WithoutControls(path) << "\n";
   }
   if (!json) return;
   PrintJson({{"revision", std::to_string(response.revision())}, {"results", results}}, console);
@@ -130,13 +130,7 @@ Result<ExitCode> RunTxnVerb(const TxnOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(TransactionCaller caller, options.directory
                                                  ? TransactionCaller::Open(*options.directory)
                                                  : TransactionCaller::OpenAbove(request));
-  // A name that survives a power cut must not stand for bytes that did not.
-  const auto names_old_bytes = [](const v1::Step& step) {
-    return !step.source().empty() || step.kind() == v1::Step::SYMLINK;
-  };
-  if (!options.no_sync && std::ranges::any_of(request.steps(), names_old_bytes)) {
-    RETURN_IF_ERROR(caller.Sync());
-  }
+  if (!options.no_sync) RETURN_IF_ERROR(caller.SyncSourcesOf(request));
   ASSIGN_OR_RETURN(const v1::TransactResponse response, caller.Transact(request));
   if (!response.has_succeeded()) {
     const auto index = static_cast<int>(response.failed_condition());

@@ -161,7 +161,7 @@ void PrintLayoutSet(const LayoutSetOptions& options, const v1::SetLayoutRequest&
                                 {"all_seen", below.all_seen}};
     return PrintJson(answer, console);
   }
-  console.out << Told(options) << "\n" << ToldOfSubdirectories(below);
+  console.out << WithoutControls(Told(options) + "\n" + ToldOfSubdirectories(below));
   if (!options.recursive && !below.all_seen && below.differing == 0) {
     console.out << "subdirectories keep their own layout; -R sets them too\n";
   }

@@ -18,7 +18,8 @@ Result<ExitCode> ShowLayout(const LayoutShowOptions& options, const Console& con
     PrintJsonOf(where, console);
     return ExitCode::kOk;
   }
-  console.out << fmt::format("{}: new files get {}, chunks of {} (pool {}, {})\n", options.path,
+  console.out << fmt::format("{}: new files get {}, chunks of {} (pool {}, {})\n",
+                             WithoutControls(options.path),
                              CopiesText(where.copies()), FormatBytes(where.layout().chunk_size()),
                              where.layout().pool(),
                              where.has_policy() ? "set for it" : "what the cluster gives");

@@ -24,9 +24,21 @@ Status OlderRelease(std::string_view what) {
                        "{} is of an older release, which lacks this call", what);
 }
 
+Descriptor OpenReadableAtOrAbove(const std::string& start, dev_t device) {
+  std::error_code error;
+  for (auto path = std::filesystem::absolute(start, error); !error; path = path.parent_path()) {
+    Descriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (struct stat found{}; ::fstat(directory.get(), &found) == 0 && found.st_dev == device)
+      return directory;
+    if (!path.has_relative_path()) break;
+  }
+  return {};
+}
+
 }  // namespace
 
-Result<MountCaller> MountCaller::Open(const std::string& path, const LocalFile& file) {
+Result<MountCaller> MountCaller::Open(const std::string& path, const LocalFile& file,
+                                      const std::string& near) {
   MountCaller caller;
   caller.path_ = path;
   std::filesystem::path directory = path;
@@ -35,11 +47,37 @@ Result<MountCaller> MountCaller::Open(const std::string& path, const LocalFile& 
     directory = directory.has_parent_path() ? directory.parent_path() : ".";
   }
   caller.directory_ = Descriptor(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!caller.directory_.is_open()) return Fail(Status::FromErrno(errno, directory.string()));
-  return caller;
+  if (caller.directory_.is_open()) return caller;
+  const int error = errno;
+  if (error == EACCES && caller.OpenUnreadable(directory.string(), near).ok()) return caller;
+  return Fail(Status::FromErrno(error, directory.string()));
 }
 
-Result<MountCaller> MountCaller::OpenDirectory(const std::string& path) {
+Status MountCaller::OpenUnreadable(const std::string& directory, const std::string& near) {
+  // The dot makes the kernel check the permission to search.
+  directory_ = Descriptor(::open((directory + "/.").c_str(), O_PATH | O_CLOEXEC));
+  struct stat wanted{};
+  std::string key(kChangesKeyBytes, '\0');
+  if (::fstat(directory_.get(), &wanted) != 0 ||
+      ::getxattr(ProcPath().c_str(), kDirectoryKeyAttribute, key.data(), key.size()) < 0) {
+    return Status::FromErrno(errno, directory);
+  }
+  for (const std::string& start : {directory, near, std::string(".")}) {
+    carrier_ = OpenReadableAtOrAbove(start, wanted.st_dev);
+    if (carrier_.is_open()) return internal::StatusOf(Exchange(kRedirectMethod, key));
+  }
+  return Status::FromErrno(EACCES, directory);
+}
+
+std::string MountCaller::ProcPath() const {
+  return fmt::format("/proc/self/fd/{}", directory_.get());
+}
+
+bool AreOwnMountsUnknown(const std::string& path) {
+  return ::getxattr(path.c_str(), kMountsUnknownAttribute, nullptr, 0) == 0;
+}
+
+Result<MountCaller> MountCaller::OpenDirectory(const std::string& path, const std::string& near) {
   // With the slash, this follows a symbolic link.
   const Result<LocalFile> typed = FindLocalFile(path.empty() ? "" : path + "/");
   if (!typed && typed.error().code() == ErrorCode::kUnavailable) return Fail(typed.error());
@@ -48,7 +86,7 @@ Result<MountCaller> MountCaller::OpenDirectory(const std::string& path) {
   if (error) return Fail(Status::FromErrno(error.value(), Printable(path)));
   ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(place));
   RETURN_IF_ERROR(CheckDirectory(Printable(path), directory));
-  return Open(place, directory);
+  return Open(place, directory, near);
 }
 
 Result<MountCaller> MountCaller::OpenBelow(const std::string& path) const {
@@ -68,7 +106,13 @@ Result<std::string> MountCaller::Exchange(uint32_t method, std::string_view requ
   MountCall call;
   name_.copy(call.name.data(), call.name.size() - 1);
   const auto send = [&] {
-    if (::ioctl(directory_.get(), kCallRequest, &call) == 0) return OkStatus();
+    // These two may wait long, and can be repeated.
+    const bool waits = call.method == v1::FILES_READ_CHANGES || call.method == v1::FILES_GET_QUEUE;
+    if (waits) call.code = kInterruptibleCall;
+    do {
+      if (::ioctl((carrier_.is_open() ? carrier_ : directory_).get(), kCallRequest, &call) == 0)
+        return OkStatus();
+    } while (waits && errno == EINTR);
     return errno == ENOTTY ? OlderRelease("the mount") : Status::FromErrno(errno, "the mount");
   };
   do {
@@ -118,7 +162,10 @@ Status MountCaller::Change(v1::Method method, const google::protobuf::MessageLit
 Status MountCaller::AllowChanges(const std::string& shown) const {
   std::string key(kChangesKeyBytes, '\0');
   if (::getentropy(key.data(), key.size()) != 0) return Status::FromErrno(errno, "getentropy");
-  if (::fsetxattr(directory_.get(), kChangesAttribute, key.data(), key.size(), 0) != 0) {
+  const int set = carrier_.is_open()
+                      ? ::setxattr(ProcPath().c_str(), kChangesAttribute, key.data(), key.size(), 0)
+                      : ::fsetxattr(directory_.get(), kChangesAttribute, key.data(), key.size(), 0);
+  if (set != 0) {
     return errno == EOPNOTSUPP ? OlderRelease("the mount") : Status::FromErrno(errno, shown);
   }
   return internal::StatusOf(Exchange(kAllowChangesMethod, key));

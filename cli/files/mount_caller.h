@@ -18,10 +18,12 @@ namespace cairn {
 class MountCaller {
  public:
   // The calls are about `file`, which is at `path`. One that is no directory is named by its entry
-  // in the directory above, so this user must be allowed to list that.
-  static Result<MountCaller> Open(const std::string& path, const LocalFile& file);
+  // in the directory above. If the directory may not be read, the calls need another one of the
+  // mount that may: one above it, or at or above `near` or the working directory.
+  static Result<MountCaller> Open(const std::string& path, const LocalFile& file,
+                                  const std::string& near = "");
   // The calls are about this directory. Symbolic links are followed.
-  static Result<MountCaller> OpenDirectory(const std::string& path);
+  static Result<MountCaller> OpenDirectory(const std::string& path, const std::string& near = "");
   // The calls are about what `path` names now, from the directory of this one.
   Result<MountCaller> OpenBelow(const std::string& path) const;
 
@@ -38,12 +40,18 @@ class MountCaller {
   int descriptor() const { return directory_.get(); }
 
  private:
+  Status OpenUnreadable(const std::string& directory, const std::string& near);
+  std::string ProcPath() const;
   Result<std::string> Exchange(uint32_t method, std::string_view request) const;
 
   Descriptor directory_;
+  Descriptor carrier_;  // If it is open, it takes the calls, and `directory_` has O_PATH.
   std::string name_;
   std::string path_;
 };
+
+// Returns whether the paths of a call must stay within its directory (common/barriers.h).
+bool AreOwnMountsUnknown(const std::string& path);
 
 // Says what layout the file has and where its chunks are. It asks through the mount, unless the
 // options name a cluster or the mount cannot tell.

@@ -123,6 +123,10 @@ class ChangeWatch {
                            "{} is the cursor of another directory, or of one that had this name",
                            *options_.cursor);
     }
+    if (std::ranges::count(request_.only(), v1::CHANGE_ARRIVED) > 0 && !first.reports_arrivals()) {
+      return {ErrorCode::kNotSupported,
+              "'arrived' needs cluster version 4: run 'cairn upgrade finalize'"};
+    }
     if (!request_.has_after()) {
       console_.err << fmt::format("cairn: watching from revision {}\n", first.through());
     }
@@ -211,6 +215,7 @@ void AddWatchVerb(CLI::App& app, Action& chosen) {
   verb.footer(
       "Kinds: created, removed, renamed, exchanged, changed (attributes), modified (contents),\n"
       "written (closed and complete) and abandoned (its writer's mount is gone).\n"
+      "With '--only arrived', each complete file is reported once under its final name.\n"
       "Exit code 8: the changes that follow the revision or the cursor are no longer kept.");
   auto options = std::make_shared<ChangeWatchOptions>();
   verb.add_option("path", options->path, "A directory or a file below a mount")->required();

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "cli/files/frozen_trees.h"
 #include "cli/files/mount_caller.h"
 #include "cli/verb.h"
 
@@ -33,8 +34,9 @@ void PrintWhere(const WhereOptions& options, const v1::WhereResponse& where,
     addresses[server.server()] =
         fmt::format("{}:{}", server.frames().host(), server.frames().port());
   }
-  console.out << fmt::format("{}: inode {}, {}, {}\n", options.path, where.attributes().inode(),
-                             FormatBytes(where.attributes().size()), LayoutText(where));
+  console.out << fmt::format("{}: inode {}, {}, {}\n", WithoutControls(options.path),
+                             where.attributes().inode(), FormatBytes(where.attributes().size()),
+                             LayoutText(where));
   if (!where.layers().empty()) {
     console.out << fmt::format("its chunks lie in these layers, the highest first: {}\n",
                                fmt::join(where.layers(), ", "));
@@ -60,6 +62,7 @@ Result<ExitCode> Where(const WhereOptions& options, const Console& console) {
     PrintJsonOf(response, console);
   } else {
     PrintWhere(options, response, console);
+    PrintContainingFrozenTrees(options.path, file, console);
   }
   return ExitCode::kOk;
 }

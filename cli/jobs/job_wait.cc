@@ -42,6 +42,19 @@ Result<v1::TreeJobInfo> FetchJob(const MountCaller& mount, uint64_t id) {
   return Fail(ErrorCode::kOutcomeUnknown, "job {} has ended, and is no longer listed", id);
 }
 
+// The restored entries leave the trash after the files have appeared, and a command that follows
+// would still find them.
+void AwaitTrashCleanUp(const MountCaller& mount, Result<v1::TreeJobInfo> job,
+                       const Interruption& interruption) {
+  const Deadline deadline = Deadline::After(std::chrono::seconds(10));
+  for (Duration pause = kFirstJobPoll; job && job->kind() == v1::TreeJobOrder::TRASH_RESTORE &&
+                                       job->state() == v1::TreeJobRecord::CLEANING;
+       pause += pause / 2) {
+    if (deadline.Passed() || interruption.Rest(pause)) return;
+    job = FetchJob(mount, job->id());
+  }
+}
+
 Status AwaitJob(const MountCaller& mount, bool no_wait, v1::TreeJobInfo& job,
                 const Console& console) {
   const Interruption interruption;
@@ -62,6 +75,7 @@ Status AwaitJob(const MountCaller& mount, bool no_wait, v1::TreeJobInfo& job,
       return JobGoesOn(ErrorCode::kDeadlineExceeded, "nothing has moved for 10 minutes", job.id());
     }
   }
+  if (!no_wait) AwaitTrashCleanUp(mount, job, interruption);
   return OkStatus();
 }
 
@@ -99,7 +113,7 @@ Result<MountCaller> OpenAboveBoth(v1::CloneRequest& request) {
   if (S_ISDIR(file.mode)) source += "/_";
   ASSIGN_OR_RETURN(const std::filesystem::path top, CommonDirectoryOf({&source, &target}));
   if (S_ISDIR(file.mode)) source.pop_back();
-  return MountCaller::OpenDirectory(top.string());
+  return MountCaller::OpenDirectory(top.string(), directory);
 }
 
 Result<ExitCode> RunCloneRequest(const MountCaller& mount, const v1::CloneRequest& request,

@@ -16,6 +16,7 @@
 #include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_text.h"
 #include "cli/jobs/job_wait.h"
+#include "cli/jobs/postgres_parts.h"
 #include "cli/jobs/restored_journals.h"
 #include "cli/jobs/working_directories.h"
 #include "common/hash.h"
@@ -70,6 +71,7 @@ Result<bool> HasSnapshot(const std::filesystem::path& directory, const std::stri
 // An inherited snapshot is read from the highest directory that shows it, so that the path means
 // what it meant then.
 void ClimbWithinSnapshot(PlaceInSnapshot& place) {
+  if (AreOwnMountsUnknown(place.directory.string())) return;
   const auto slot_in = [&](const std::filesystem::path& directory) {
     const Result<LocalFile> top = FindLocalFile((directory / place.snapshot).string());
     return top ? top->inode / kFirstInodeInSnapshots : 0;
@@ -239,7 +241,7 @@ Result<MountCaller> OpenForRestore(const SnapshotRestoreOptions& options,
   }
   request.set_source((place.snapshot / place.rest).string());
   request.set_target(place.rest.string());
-  return MountCaller::OpenDirectory(place.directory.string());
+  return MountCaller::OpenDirectory(place.directory.string(), request.shown_target());
 }
 
 // The journals are restored under other names first, so that a failure leaves the database as it
@@ -366,6 +368,7 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
                 "--replace, which keeps what is there under another name",
                 Printable(request.shown_target()));
   }
+  RETURN_IF_ERROR(CheckNoPostgresUses(request.shown_source(), request.shown_target(), console));
   if (options.replace) WarnOfLinks(*source, request.shown_target(), console);
   if (!options.to) RETURN_IF_ERROR(CheckParentsGuardAsBefore(place));
   ASSIGN_OR_RETURN(const auto journals,

@@ -102,10 +102,37 @@ Result<SyncAnswer> RequestSync(const MountSyncRequest& request, Deadline deadlin
   return answer;
 }
 
-Status SyncMountAt(const std::string& path) {
+Status SyncAtOrBelow(const std::string& path) {
+  for (const char* name : {kSyncBelowAttribute, kSyncAttribute}) {
+    SyncAnswer answer;
+    if (::getxattr(path.c_str(), name, &answer, sizeof(answer)) >= 0) return StatusOfSync(answer);
+    if (errno == EOPNOTSUPP || errno == ENODATA) continue;
+    const bool leads_nowhere = errno == ENOENT || errno == ENOTDIR || errno == ELOOP ||
+                               errno == EACCES || errno == ENAMETOOLONG || errno == ESTALE;
+    return leads_nowhere ? OkStatus() : Status::FromErrno(errno, "sync " + Printable(path));
+  }
+  return OkStatus();
+}
+
+Result<WriteScope> WriteScope::Begin(int descriptor, std::string mount_point, bool includes_all) {
+  WriteScope scope;
+  scope.mount_point_ = std::move(mount_point);
+  const uint32_t argument = includes_all ? 1 : 0;
+  if (::ioctl(descriptor, kBeginScopeRequest, &argument) == 0) {
+    scope.descriptor_ = descriptor;
+  } else if (errno != ENOTTY) {
+    return Fail(Status::FromErrno(errno, Printable(scope.mount_point_)));
+  }
+  return scope;
+}
+
+Result<SyncAnswer> WriteScope::Sync() const {
   SyncAnswer answer;
-  const int error = ReadSyncAttribute({path, /*before_unmount=*/false, std::nullopt}, &answer);
-  return error == 0 ? StatusOfSync(answer) : Status::FromErrno(error, "sync " + Printable(path));
+  const bool has_answered = descriptor_ >= 0 ? ::ioctl(descriptor_, kSyncScopeRequest, &answer) == 0
+                                             : ::getxattr(mount_point_.c_str(), kSyncAttribute,
+                                                          &answer, sizeof(answer)) >= 0;
+  if (has_answered) return answer;
+  return Fail(Status::FromErrno(errno, "sync " + Printable(mount_point_)));
 }
 
 Status StatusOfSync(const SyncAnswer& answer) {

@@ -39,7 +39,21 @@ bool TakesSyncRequests(const MountSyncRequest& request, Deadline deadline);
 // halted.
 Status StatusOfSync(const SyncAnswer& answer);
 
-// Does both without a child process, which is quicker, but waits for a mount that hangs.
-Status SyncMountAt(const std::string& path);
+// Syncs only the file, or the files below the directory. Does nothing if the path leads nowhere or
+// to another file system. Like the class below, it waits for a mount that hangs.
+Status SyncAtOrBelow(const std::string& path);
+
+// What this process and its descendants write to one mount from now on (decision 0060). A mount of
+// release 0.3 syncs all its files instead.
+class WriteScope {
+ public:
+  // `descriptor` is any on that mount, and must stay open.
+  static Result<WriteScope> Begin(int descriptor, std::string mount_point, bool includes_all);
+  Result<SyncAnswer> Sync() const;
+
+ private:
+  int descriptor_ = -1;  // Stays so if the mount has no scopes.
+  std::string mount_point_;
+};
 
 }  // namespace cairn

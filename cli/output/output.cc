@@ -94,15 +94,26 @@ void PrintJsonOf(const google::protobuf::Message& message, const Console& consol
   }
 }
 
+std::string WithoutControls(std::string text) {
+  for (size_t i = 0; i < text.size(); ++i) {
+    const auto byte = static_cast<unsigned char>(text[i]);
+    if ((byte < ' ' && byte != '\n' && byte != '\t') || byte == 0x7F) text[i] = '?';
+    // U+0080 to U+009F are control characters too.
+    if (byte == 0xC2 && (text[i + 1] & 0xE0) == 0x80) text.replace(i, 2, "?");
+  }
+  return text;
+}
+
 void PrintFailure(const Status& failure, ExitCode code, bool json, const Console& console) {
   const std::string cause =
       failure.message().empty() ? std::string(ErrorCodeName(failure.code())) : failure.message();
-  console.err << "cairn: " << cause << "\n";
+  console.err << "cairn: " << WithoutControls(cause) << "\n";
   if (json) PrintJson({{"error", cause}, {"exit_code", static_cast<int>(code)}}, console);
 }
 
 void Table::Add(std::vector<std::string> row, Colour colour) {
   CAIRN_CHECK(row.size() == header_.size());
+  for (std::string& cell : row) cell = WithoutControls(std::move(cell));
   rows_.push_back({std::move(row), colour});
 }
 

@@ -53,6 +53,9 @@ void PrintJsonOf(const google::protobuf::Message& message, const Console& consol
 // Prints "cairn: CAUSE" on console.err and, if `json`, {"error", "exit_code"} on console.out.
 void PrintFailure(const Status& failure, ExitCode code, bool json, const Console& console);
 
+// Replaces the characters that a terminal would act on with '?', except newlines and tabs.
+std::string WithoutControls(std::string text);
+
 // Columns as wide as their widest cell, two blanks between. Colours do not count as width.
 class Table {
  public:

@@ -1,6 +1,7 @@
 #include "cli/snapshots/covering_snapshots.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -19,7 +20,7 @@ Result<std::vector<CoveringSnapshot>> FindCoveringSnapshots(const std::filesyste
     if (directory && S_ISDIR(directory->mode) && directory->inode < kFirstInodeInSnapshots) {
       // The user may be unable to list it.
       const Result<MountCaller> mount = MountCaller::OpenDirectory(at.string());
-      if (mount)
+      if (mount && ::access(at.c_str(), R_OK) == 0)
         RETURN_IF_ERROR(mount->Call(v1::FILES_LIST_SNAPSHOTS, v1::ListSnapshotsRequest(), list));
     }
     for (const auto* snapshots : {&list.snapshots(), &list.inherited()}) {

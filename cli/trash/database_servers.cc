@@ -23,7 +23,8 @@ Status CheckServersHaveClosed(const UndoScope& scope, const std::vector<TrashDel
         continue;
       }
       return Status::Error(ErrorCode::kTextBusy,
-                           "a database server still has the removed file {} open: stop it without "
+                           "a database server still has the removed file {} open: dump its data if "
+                           "it still answers, stop it without "
                            "a checkpoint (SIGQUIT for PostgreSQL), and repeat the command",
                            QuotedPath(shown));
     }

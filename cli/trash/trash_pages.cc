@@ -40,7 +40,8 @@ Result<std::string> FindTrashBase(const std::vector<std::string*>& paths) {
       internal::StatusOf(FindLocalFile(base.string())).code() == ErrorCode::kInvalidArgument) {
     return Fail(ErrorCode::kCrossDevice, "the path and --to must be on one Cairn mount");
   }
-  for (; MayClimbFrom(base); base = base.parent_path()) {
+  const bool must_stay = AreOwnMountsUnknown(base.string());
+  for (; !must_stay && MayClimbFrom(base); base = base.parent_path()) {
     for (std::string* path : paths) *path = (base.filename() / *path).string();
   }
   for (std::string* path : directories) *path = std::filesystem::path(*path).parent_path().string();

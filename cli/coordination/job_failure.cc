@@ -1,0 +1,105 @@
+// Also `cairn queue dead`, which shows these records (docs/operations/queues.md).
+#include "cli/coordination/job_failure.h"
+
+#include <sys/utsname.h>
+#include <sys/xattr.h>
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "absl/strings/str_split.h"
+#include "cli/coordination/contents.h"
+#include "cli/coordination/transaction_caller.h"
+#include "cli/verb.h"
+#include "common/mount_request.h"
+#include "common/printable.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kMaxFailureCauseBytes = 400;
+
+struct DeadLetterOptions {
+  std::string path;
+  bool json = false;
+};
+
+// The job's owner can set the attribute to anything.
+Json LoadDeadLetter(const std::filesystem::path& job) {
+  std::string text(kMostStepBytes, '\0');
+  const ssize_t size = ::lgetxattr(job.c_str(), kFailureAttribute, text.data(), text.size());
+  text.resize(static_cast<size_t>(std::max<ssize_t>(size, 0)));
+  const Json stored = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  Json letter = {{"job", job.filename().string()}};
+  for (const char* key : {"attempt", "exit_code", "host", "cause", "output"}) {
+    letter[key] = stored.contains(key) && stored[key].is_primitive() ? stored[key] : Json();
+  }
+  return letter;
+}
+
+void PrintDeadLetter(const Json& letter, const Console& console) {
+  const auto text = [&](const char* key) {
+    return letter[key].is_string() ? letter[key].get<std::string>() : letter[key].dump();
+  };
+  if (letter["cause"].is_null()) {
+    console.out << Printable(text("job"))
+                << ": no record: its worker died, or you may not read it\n";
+    return;
+  }
+  console.out << Printable(fmt::format("{}: attempt {} on {}: {}", text("job"), text("attempt"),
+                                       text("host"), text("cause")))
+              << "\n";
+  const std::string output = WithoutControls(text("output"));
+  for (const absl::string_view line : absl::StrSplit(output, '\n', absl::SkipEmpty())) {
+    console.out << "    " << line << "\n";
+  }
+}
+
+Result<ExitCode> RunQueueDead(const DeadLetterOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const TransactionCaller queue, TransactionCaller::Open(options.path));
+  RETURN_IF_ERROR(queue.FetchQueue());
+  const std::filesystem::path directory = queue.directory() / ".dead";
+  std::set<std::filesystem::path> jobs;
+  std::error_code error;
+  for (std::filesystem::directory_iterator job(directory, error), end; !error && job != end;
+       job.increment(error)) {
+    jobs.insert(job->path());
+  }
+  if (error && error != std::errc::no_such_file_or_directory)
+    return Fail(Status::FromErrno(error.value(), Printable(directory.string())));
+  for (const std::filesystem::path& job : jobs) {
+    const Json letter = LoadDeadLetter(job);
+    options.json ? PrintJson(letter, console) : PrintDeadLetter(letter, console);
+  }
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+std::string DescribeJobFailure(uint32_t attempt, int exit_code, std::string_view cause,
+                               std::string_view output) {
+  utsname host{};
+  ::uname(&host);
+  Json record = {{"attempt", attempt},
+                 {"exit_code", exit_code},
+                 {"host", Printable(host.nodename)},
+                 {"cause", Printable(cause, kMaxFailureCauseBytes)}};
+  for (;; output = output.substr((output.size() + 1) / 2)) {
+    record["output"] = std::string(output);
+    std::string text = record.dump(-1, ' ', false, Json::error_handler_t::replace);
+    if (text.size() <= kMostStepBytes) return text;
+  }
+}
+
+void AddQueueDeadVerb(CLI::App& queue, Action& chosen) {
+  CLI::App& verb = *queue.add_subcommand("dead", "List dead letters, and why they failed");
+  auto options = std::make_shared<DeadLetterOptions>();
+  verb.add_option("directory", options->path, "A queue")->required();
+  verb.add_flag("--json", options->json, "A line of JSON for each job");
+  verb.callback([&chosen, options] {
+    chosen = [options](const Console& console) { return RunQueueDead(*options, console); };
+  });
+}
+
+}  // namespace cairn
