@@ -17,6 +17,7 @@ unit="libgtest-dev libgmock-dev"
 # 19, but Debian 12 has it only in its security suite.
 ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy-19
   flake8 mypy shellcheck python3-grpcio python3-protobuf
+  python3-venv python3-setuptools python3-wheel
   acl attr e2fsprogs git iproute2 libcap2-bin make mount nftables openssl procps rsync
   sqlite3 strace ansible-core ansible-lint fish man-db mandoc zsh"
 # Node.js from elsewhere may bring its own npm, which Debian's would conflict with. Only the

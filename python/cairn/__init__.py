@@ -1,14 +1,16 @@
 """Transactions, locks, queues and the change feed of Cairn, through a mount.
 
-The manual is docs/operations/python.md. No object of this module is thread-safe.
+The manual is docs/operations/python.md.
 """
 
 import pkgutil
 
+from ._durable import durable
 from ._errors import ConditionFailed, LockLost, OutcomeUnknown, TooLate, Unavailable
 from ._files import File, get, get_all, put, register
+from ._job import Job
 from ._lock import Lock
-from ._queue import Job, Queue, QueueStatus
+from ._queue import Queue, QueueStatus
 from ._transaction import Result, Transaction, transaction
 from ._watch import Change, watch
 
@@ -16,5 +18,5 @@ from ._watch import Change, watch
 __path__ = pkgutil.extend_path(__path__, __name__)
 
 __all__ = ["Change", "ConditionFailed", "File", "Job", "Lock", "LockLost", "OutcomeUnknown",
-           "Queue", "QueueStatus", "Result", "TooLate", "Transaction", "Unavailable", "get",
-           "get_all", "put", "register", "transaction", "watch"]
+           "Queue", "QueueStatus", "Result", "TooLate", "Transaction", "Unavailable", "durable",
+           "get", "get_all", "put", "register", "transaction", "watch"]

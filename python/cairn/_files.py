@@ -7,9 +7,9 @@ import os
 import stat
 from collections.abc import Iterable, Iterator
 
-from ._errors import ConditionFailed
+from ._errors import ConditionFailed, OutcomeUnknown
 from ._mount import Directory, Path
-from ._transaction import Result, Transaction, transaction
+from ._transaction import Result, Seconds, Transaction, transaction
 from ._wire import Message
 
 _MOST_READS = 16
@@ -78,7 +78,7 @@ def get(path: Path) -> File:
 
 
 def put(path: Path, data: bytes | str, *, if_tag: str | None = None, if_absent: bool = False,
-        mode: int | None = None, ttl: int | None = None, sequential: bool = False) -> Result:
+        mode: int | None = None, ttl: Seconds | None = None, sequential: bool = False) -> Result:
     """It is a transaction with one step: see Transaction.put() and Transaction.commit()."""
     directory, name = os.path.split(path)
     change = transaction(directory)
@@ -91,10 +91,18 @@ def put(path: Path, data: bytes | str, *, if_tag: str | None = None, if_absent: 
 
 @contextlib.contextmanager
 def register(path: Path, data: bytes | str, *, sequential: bool = False) -> Iterator[str]:
-    """Makes a file that goes soon after the block, the process or the mount's session ends, and
+    """Makes a file that goes when the block, the process or the mount's session ends, and
     yields its path. BlockingIOError: another process has registered it."""
     folder, name = os.path.split(path)
     with Directory(folder) as directory:
         change = Transaction(directory).put(name, data, sequential=sequential)
         change._steps[0]["is_ephemeral"] = True
-        yield os.path.join(folder, change.commit()[0].name or name)
+        made, process = change._run()[0], os.getpid()
+        name = os.fsdecode(made.get("name", b"")) or name
+        try:
+            yield os.path.join(folder, name)
+        finally:
+            # If this fails, the file goes a moment later, when the directory is closed.
+            with contextlib.suppress(ConditionFailed, OSError, OutcomeUnknown):
+                if os.getpid() == process:
+                    change.if_locked(name, made["token"]).remove(name).commit()

@@ -5,91 +5,134 @@ import errno
 import fcntl
 import os
 import struct
+import threading
 
+from ._durable import WriteScope
 from ._errors import LockLost
-from ._mount import LOCK_TOKEN_REQUEST, Directory, Path, explain
+from ._mount import LOCK_TOKEN_REQUEST, Path, explain
 
 _MOST_TOKEN_REQUESTS = 30  # Each waits two seconds for a leader.
 
 
-class Lock:
-    """A context manager that locks a file, which it makes if there is none. Without `wait` it
-    raises BlockingIOError if another has the lock. Once the lock is lost, the mount refuses the
-    changes of this process until the block ends, and that raises LockLost."""
+class _LockFile:
+    """One open(2) of the file, which one thread of one process locks."""
 
-    def __init__(self, path: Path, *, shared: bool = False, wait: bool = True) -> None:
-        self.path = os.fspath(path)
-        self.token = 0  # It rises from each holder to the next.
-        self._operation = fcntl.LOCK_SH if shared else fcntl.LOCK_EX
-        self._operation |= 0 if wait else fcntl.LOCK_NB
-        self._directory = Directory(os.path.dirname(self.path))
-        self._descriptor = -1
-
-    def __enter__(self) -> "Lock":
-        if self._descriptor >= 0:
-            raise RuntimeError(f"{self.path} is already locked through this object")
+    def __init__(self, path: str) -> None:
+        self.path, self.token = path, 0
+        # With fs.protected_regular, O_CREAT fails for another user's file in a sticky directory.
         try:
-            while not self._lock_present_file():
-                self._close()
-            self.token = self._fetch_token()
-        except BaseException:
-            self._close()
-            raise
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        """The next holder must find what this one has written, so the mount syncs first."""
-        try:
-            if kind is None:
-                try:
-                    self._directory.sync()
-                finally:
-                    self.check()
-            else:
-                with contextlib.suppress(OSError):
-                    self._directory.sync()
-        finally:
-            self._close()
-
-    def check(self) -> None:
-        """Asks the leader. Raises LockLost, or TimeoutError after two seconds without an answer."""
-        try:
-            if self._descriptor >= 0 and self._request_token() == self.token:
-                return
-        except OSError as error:
-            if error.errno not in (errno.ENOLCK, errno.EIO, errno.ENOTCONN, errno.ECONNABORTED):
-                raise
-        raise LockLost(f"the lock of {self.path} is not held")
-
-    def _lock_present_file(self) -> bool:
-        """Returns false if the file was removed or replaced during the wait."""
-        name, top = os.path.basename(self.path), self._directory.fileno()
-        self._descriptor = os.open(name, os.O_RDONLY | os.O_CREAT, 0o666, dir_fd=top)
-        fcntl.flock(self._descriptor, self._operation)
-        try:
-            return os.path.samestat(os.fstat(self._descriptor), os.stat(name, dir_fd=top))
+            self.descriptor = os.open(path, os.O_RDONLY)
         except FileNotFoundError:
+            self.descriptor = os.open(path, os.O_RDONLY | os.O_CREAT, 0o666)
+
+    def has_its_path(self) -> bool:
+        try:
+            return os.path.samestat(os.stat(self.path), os.fstat(self.descriptor))
+        except (FileNotFoundError, NotADirectoryError):
             return False
 
-    def _request_token(self) -> int:
+    def has_rival(self) -> bool:
+        """A new file with contents and no lock is taken for one that the holder has saved."""
+        if self.has_its_path():
+            return False
         try:
-            answer = fcntl.ioctl(self._descriptor, LOCK_TOKEN_REQUEST, bytes(8))
+            with open(self.path, "rb") as other:
+                fcntl.flock(other, fcntl.LOCK_SH | fcntl.LOCK_NB)
+                return os.fstat(other.fileno()).st_size == 0
         except OSError as error:
-            raise explain(error, self.path) from None
-        return int(struct.unpack("Q", answer)[0])
+            return error.errno not in (errno.ENOENT, errno.ENOTDIR)
 
-    def _fetch_token(self) -> int:
+    def fetch_token(self) -> int:
         for _ in range(_MOST_TOKEN_REQUESTS - 1):
             with contextlib.suppress(TimeoutError):
                 return self._request_token()
         return self._request_token()
 
-    def _close(self) -> None:
-        descriptor, self._descriptor = self._descriptor, -1
-        if descriptor >= 0:
-            # A child may share the descriptor, and the close of a lost lock's file may fail.
+    def is_locked(self) -> bool:
+        try:
+            return self._request_token() == self.token
+        except OSError as error:
+            if error.errno in (errno.ENOLCK, errno.EIO, errno.ENOTCONN, errno.ECONNABORTED):
+                return False
+            raise
+
+    def close(self, unlock: bool = True) -> None:
+        """A child may share the descriptor, and the close of a lost lock's file may fail."""
+        if unlock:
             with contextlib.suppress(OSError):
-                fcntl.flock(descriptor, fcntl.LOCK_UN)
-            with contextlib.suppress(OSError):
-                os.close(descriptor)
-        self._directory.close()
+                fcntl.flock(self.descriptor, fcntl.LOCK_UN)
+        with contextlib.suppress(OSError):
+            os.close(self.descriptor)
+
+    def _request_token(self) -> int:
+        try:
+            answer = fcntl.ioctl(self.descriptor, LOCK_TOKEN_REQUEST, bytes(8))
+        except OSError as error:
+            raise explain(error, self.path) from None
+        return int(struct.unpack("Q", answer)[0])
+
+
+class Lock:
+    """A context manager that locks a file, which it makes if there is none. Without `wait` it
+    raises BlockingIOError if another has the lock. Once the lock is lost, the mount refuses the
+    changes of this process until the block ends, and that raises LockLost. Threads and forked
+    children that enter the same object exclude each other."""
+
+    def __init__(self, path: Path, *, shared: bool = False, wait: bool = True,
+                 sync_mount: bool = False) -> None:
+        self.path = os.fspath(path)
+        self.token = 0  # It rises from each holder to the next.
+        self._place = self.path if os.path.isabs(path) else os.path.join(os.getcwd(), path)
+        self._operation = fcntl.LOCK_SH if shared else fcntl.LOCK_EX
+        self._operation |= 0 if wait else fcntl.LOCK_NB
+        self._sync_mount = sync_mount
+        self._held: dict[tuple[int, int], tuple[_LockFile, WriteScope]] = {}  # By process, thread.
+
+    def __enter__(self) -> "Lock":
+        holder = os.getpid(), threading.get_native_id()
+        if holder in self._held:
+            raise RuntimeError(f"{self.path} is already locked through this object")
+        while holder not in self._held:
+            with contextlib.ExitStack() as attempt:
+                file = _LockFile(self._place)
+                attempt.callback(file.close)
+                fcntl.flock(file.descriptor, self._operation)
+                if file.has_its_path():  # It may have been removed during the wait.
+                    self.token = file.token = file.fetch_token()
+                    scope = WriteScope(file.descriptor, self.path, self._sync_mount)
+                    self._held[holder] = file, scope
+                    attempt.pop_all()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        """The next holder must find what this one has written, so that is synced first."""
+        holder = self._find_holder()
+        file, scope = self._held.pop(holder)
+        if holder[0] != os.getpid():
+            return file.close(unlock=False)
+        with contextlib.closing(file):
+            try:
+                scope.sync()
+            except OSError:
+                if kind is None:
+                    raise
+            finally:
+                if kind is None and (not file.is_locked() or file.has_rival()):
+                    raise self._lost()
+
+    def check(self) -> None:
+        """Asks the leader. Raises LockLost, also if the file was removed or replaced, or
+        TimeoutError after two seconds without an answer."""
+        held = self._held.get(self._find_holder())
+        if held is None or not held[0].is_locked() or not held[0].has_its_path():
+            raise self._lost()
+
+    def _find_holder(self) -> tuple[int, int]:
+        """Another thread than the holder may check or end the lock."""
+        own, holders = (os.getpid(), threading.get_native_id()), list(self._held)
+        if not holders:
+            raise self._lost()
+        return own if own in holders else holders[-1]
+
+    def _lost(self) -> LockLost:
+        return LockLost(f"the lock of {self.path} is not held")

@@ -6,9 +6,10 @@ from ._wire import Field, Schema
 
 CONDITION_KINDS = {"EXISTS": 0, "ABSENT": 1, "TAG": 2, "LOCKED": 3}
 STEP_KINDS = {"GET": 1, "PUT": 2, "MKDIR": 3, "SYMLINK": 4, "LINK": 5, "RENAME": 6, "EXCHANGE": 7,
-              "REMOVE": 8, "KEEP": 9, "MAKE_QUEUE": 10, "TAKE": 11, "EXTEND": 12, "RELEASE": 13}
+              "REMOVE": 8, "KEEP": 9, "MAKE_QUEUE": 10, "TAKE": 11, "EXTEND": 12, "RELEASE": 13,
+              "RECORD_FAILURE": 17}
 CHANGE_KINDS = {"created": 1, "removed": 2, "renamed": 3, "exchanged": 4, "changed": 5,
-                "modified": 6, "written": 7, "abandoned": 8}
+                "modified": 6, "written": 7, "abandoned": 8, "arrived": 9}
 
 CONDITION = Schema("Condition", kind=Field(1, "uint"), path=Field(2, "bytes"),
                    tag=Field(3, "bytes"), token=Field(4, "uint"))
@@ -27,10 +28,12 @@ TRANSACT_RESPONSE = Schema("TransactResponse", has_succeeded=Field(1, "uint"),
                            failed_condition=Field(2, "uint"), results=Field(3, STEP_RESULT, True),
                            revision=Field(4, "uint"))
 
-GET_QUEUE_REQUEST = Schema("GetQueueRequest", wait_ms=Field(4, "uint"))
+GET_QUEUE_REQUEST = Schema("GetQueueRequest", wait_ms=Field(4, "uint"),
+                           only_settings=Field(5, "uint"))
 QUEUE_STATUS = Schema("QueueStatus", ready=Field(4, "uint"), taken=Field(5, "uint"),
                       delayed=Field(6, "uint"), writing=Field(7, "uint"), dead=Field(8, "uint"),
-                      ignored=Field(9, "uint"), oldest_seconds=Field(10, "double"))
+                      ignored=Field(9, "uint"), oldest_seconds=Field(10, "double"),
+                      is_blocked=Field(11, "uint"))
 
 READ_CHANGES_REQUEST = Schema("ReadChangesRequest", after=Field(4, "uint"),
                               cluster_id=Field(5, "bytes"), only=Field(6, "uint", True),
@@ -42,7 +45,8 @@ CHANGE = Schema("Change", revision=Field(1, "uint"), kind=Field(2, "uint"), path
                 **{"from": Field(4, "bytes")})
 READ_CHANGES_RESPONSE = Schema("ReadChangesResponse", changes=Field(1, CHANGE, True),
                                through=Field(2, "uint"), newest=Field(3, "uint"),
-                               inode=Field(4, "uint"), cluster_id=Field(5, "bytes"))
+                               inode=Field(4, "uint"), cluster_id=Field(5, "bytes"),
+                               reports_arrivals=Field(6, "uint"))
 
 
 class Method(NamedTuple):

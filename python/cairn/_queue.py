@@ -3,17 +3,21 @@
 import contextlib
 import dataclasses
 import errno
+import functools
 import itertools
 import math
 import os
+import threading
 import time
+import weakref
 from collections.abc import Iterable, Iterator
 
-from ._errors import ConditionFailed, LockLost, OutcomeUnknown
-from ._files import read_contents
+from ._durable import WriteScope
+from ._job import Job, Worker
 from ._messages import FILES_GET_QUEUE
 from ._mount import Directory, Path
-from ._transaction import MOST_STEPS, Transaction, checked, transaction
+from ._transaction import (MOST_STEPS, Seconds, Transaction, checked, seconds_of, transaction,
+                           whole_seconds)
 from ._wire import Message
 
 
@@ -28,101 +32,44 @@ class QueueStatus:
     oldest_seconds: float = 0.0
 
 
-class Job:
-    """A job that this worker has taken. As a context manager it is acknowledged at the end of the
-    block, or released if that raises an exception."""
-
-    def __init__(self, queue: "Queue", taken: Message) -> None:
-        self._queue = queue
-        self._taken = taken
-        self.name = os.fsdecode(taken["name"])
-        self.path = os.path.join(queue.path, self.name)
-        self.token: int = taken["token"]
-        self.attempts: int = taken["attempts"]  # This one is included.
-        self._place = os.path.join(queue._place, self.name)
-        # Its steps take effect with the acknowledgement, and so exactly once.
-        self.result = Transaction(queue._base, sync=False)  # The acknowledgement syncs.
-
-    def __enter__(self) -> "Job":
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind is not None:
-            self.release()
-        elif self._queue._job is self:
-            self.acknowledge()
-
-    @property
-    def data(self) -> bytes:
-        data = read_contents(self._queue._base, self._place, self._taken)
-        if data is None:
-            raise LockLost(f"the job {self.path} is gone")
-        return data
-
-    def acknowledge(self) -> None:
-        """Removes the job and commits `result`. LockLost: the job had timed out, or its session
-        had ended, and nothing was changed. After any exception the worker no longer has it."""
-        self._finish(take_next=False)
-
-    def release(self) -> None:
-        """The attempt has failed. The job comes again, or becomes a dead letter."""
-        if self._queue._job is not self:
-            return
-        self._queue._job = None
-        try:
-            Transaction(self._queue._base)._step("RELEASE", "", inode=self._taken["inode"])._run()
-        except (OSError, OutcomeUnknown):
-            self._queue.close()
-
-    def extend(self, seconds: int | None = None) -> None:
-        """The worker may keep the job for so long from now on, or for the queue's timeout."""
-        change = Transaction(self._queue._base).if_locked(self._place, self.token)
-        try:
-            change._step("EXTEND", self._place, seconds=checked(seconds, 1, "seconds"))._run()
-        except ConditionFailed:
-            raise self._lost() from None
-
-    def _lost(self) -> LockLost:
-        return LockLost(f"this worker no longer has the job {self.path}")
-
-    def _finish(self, take_next: bool) -> Message:
-        if self._queue._job is not self:
-            raise self._lost()
-        own = len(self.result._conditions)
-        self.result.if_locked(self._place, self.token).remove(self._place)
-        self.result._step("RELEASE", "", inode=self._taken["inode"])
-        if take_next:
-            self.result._step("TAKE", self._queue._place)
-        try:
-            return self._queue._run(self.result, self._queue._syncs)
-        except ConditionFailed as failure:
-            raise (self._lost() if failure.index == own else failure) from None
+def _has_job(status: Message) -> bool:
+    return "ready" in status and "is_blocked" not in status
 
 
 class Queue:
-    """It stands for one worker, which has one job at a time. The paths of a job's `result` are
-    relative to `base`, which is the queue or a directory above it on the same mount. With `sync`,
-    the mount's writes are brought to disk before a job is acknowledged."""
+    """Each thread and each forked child is a worker, which has one job at a time. The paths of a
+    job's `result` are relative to `base`, which is the queue or a directory above it on the same
+    mount. With `sync`, what the process and its descendants have written since a job was taken is
+    synced before that is acknowledged, and with `sync_mount` what any process has."""
 
-    def __init__(self, path: Path, *, base: Path | None = None, sync: bool = True) -> None:
+    def __init__(self, path: Path, *, base: Path | None = None, sync: bool = True,
+                 sync_mount: bool = False) -> None:
         self.path = os.fspath(path)
-        self._syncs = sync
-        self._directory = Directory(path)
-        self._base = Directory(path if base is None else base)  # It owns the job's lock.
-        self._place = os.path.relpath(os.path.realpath(path), os.path.realpath(self._base.path))
-        self._job: Job | None = None
+        self._syncs, self._sync_mount = sync, sync_mount
+        self._directory = Directory(path).path
+        self._base = Directory(path if base is None else base).path
+        self._place = os.path.relpath(os.path.realpath(path), os.path.realpath(self._base))
+        self._local = threading.local()
+        self._workers: weakref.WeakValueDictionary[int, Worker] = weakref.WeakValueDictionary()
         if self._place.split("/")[0] == "..":
-            raise ValueError(f"{self.path} is not below {self._base.path}")
+            raise ValueError(f"{self.path} is not below {self._base}")
+
+    def __reduce__(self) -> tuple[object, ...]:
+        """multiprocessing passes it to a child, which becomes a worker of its own."""
+        return functools.partial(type(self), base=self._base, sync=self._syncs,
+                                 sync_mount=self._sync_mount), (self._directory,)
 
     @classmethod
-    def create(cls, path: Path, *, attempts: int | None = None, timeout: int | None = None,
-               delay: float | None = None, base: Path | None = None, sync: bool = True) -> "Queue":
+    def create(cls, path: Path, *, attempts: int | None = None, timeout: Seconds | None = None,
+               delay: Seconds | None = None, base: Path | None = None, sync: bool = True,
+               sync_mount: bool = False) -> "Queue":
         """Makes a queue of a new or empty directory, or changes the settings of one. A worker has
         `timeout` seconds for a job, and one that has failed comes again after `delay` seconds."""
+        delay_ms = None if delay is None else round(1000 * seconds_of(delay))
         settings = {"attempts": checked(attempts, 1, "attempts"),
-                    "timeout_seconds": checked(timeout, 1, "timeout"),
-                    "delay_ms": None if delay is None else checked(round(1000 * delay), 0, "ms")}
-        queue = cls(path, base=base, sync=sync)
+                    "timeout_seconds": whole_seconds(timeout, "timeout"),
+                    "delay_ms": checked(delay_ms, 0, "ms")}
+        queue = cls(path, base=base, sync=sync, sync_mount=sync_mount)
         with contextlib.suppress(FileExistsError):
             os.mkdir(path)
         transaction(path)._step("MAKE_QUEUE", "", queue=settings).commit()
@@ -140,10 +87,11 @@ class Queue:
             yield job
 
     def close(self) -> None:
-        """It gives back the job that the worker has."""
-        self._job = None
-        self._base.close()
-        self._directory.close()
+        """It gives back the jobs of all threads."""
+        self._worker().queue.close()
+        for reference in self._workers.valuerefs():
+            if worker := reference():
+                worker.give_back()
 
     def put(self, data: bytes | str, name: str | None = None) -> str:
         """Returns the job's name. ConditionFailed: a job of this `name` is in the queue."""
@@ -151,19 +99,18 @@ class Queue:
             return self.put_all([data])[0]
         if "/" in name or name.startswith("."):
             raise OSError(errno.EINVAL, "a job's name has no slash, and no dot in front", name)
-        self.status()
-        Transaction(self._directory).if_absent(name).put(name, data).commit()
+        Transaction(self._open_for_puts()).if_absent(name).put(name, data).commit()
         return name
 
     def put_all(self, jobs: Iterable[bytes | str]) -> list[str]:
         """Puts 128 jobs in each transaction, and returns their names. After an exception those of
         the earlier transactions stay, and its note says how many they are."""
-        self.status()  # In a directory that is no queue, nobody would ever take them.
+        directory = self._open_for_puts()
         names: list[str] = []
         left = iter(jobs)
         try:
             while batch := list(itertools.islice(left, MOST_STEPS)):
-                change = Transaction(self._directory)
+                change = Transaction(directory)
                 for data in batch:
                     change.put("", data, sequential=True)
                 names += [result.name for result in change.commit()]
@@ -173,40 +120,45 @@ class Queue:
             raise
         return names
 
-    def take(self, wait: float = math.inf, *, acknowledge: Job | None = None) -> Job | None:
-        """Returns the oldest job, or None if there is none within `wait` seconds. It first
-        acknowledges the job that is given, in the same transaction."""
-        deadline = time.monotonic() + wait
-        if acknowledge is not None:
-            taken = acknowledge._finish(take_next=True)
-        elif self._job is not None:
-            raise RuntimeError(f"{self._job.path} is neither acknowledged nor released")
-        else:
-            taken = {}
+    def take(self, wait: Seconds = math.inf, *, acknowledge: Job | None = None) -> Job | None:
+        """Returns the oldest job that this user may read and remove, or None if there is none
+        within `wait` seconds. It first acknowledges the job that is given, in the same
+        transaction."""
+        deadline = time.monotonic() + seconds_of(wait)
+        worker = self._worker() if acknowledge is None else acknowledge._worker
+        if acknowledge is None and worker.token != 0:
+            raise RuntimeError(f"the last job of {self.path} is neither acknowledged nor released")
+        taken = {} if acknowledge is None else acknowledge._finish(take_next=True)
         # A take is an entry of the log even if it finds nothing, so the worker looks first.
-        is_ready = not taken and self.status().ready > 0
+        is_ready = not taken and _has_job(worker.queue.call(FILES_GET_QUEUE, {}))
         while "token" not in taken:
             if is_ready:
-                taken = self._run(Transaction(self._base)._step("TAKE", self._place))
-                is_ready = "token" not in taken and self.status().ready > 0
+                taken = worker.run(Transaction(worker.base)._step("TAKE", self._place))
+                is_ready = "token" not in taken and _has_job(worker.queue.call(FILES_GET_QUEUE, {}))
             elif (left := deadline - time.monotonic()) > 0:
-                is_ready = "ready" in self._directory.wait(FILES_GET_QUEUE, {}, left)
+                is_ready = _has_job(worker.queue.wait(FILES_GET_QUEUE, {}, left))
             else:
                 return None
-        self._job = Job(self, taken)
-        return self._job
+        scope = None
+        if self._syncs:
+            scope = WriteScope(worker.base.ioctl_fileno(), self._base, self._sync_mount)
+        worker.token = taken["token"]
+        return Job(worker, self.path, taken, scope)
 
     def status(self) -> QueueStatus:
-        return QueueStatus(**self._directory.call(FILES_GET_QUEUE, {}))
+        status = self._worker().queue.call(FILES_GET_QUEUE, {})
+        status.pop("is_blocked", None)
+        return QueueStatus(**status)
 
-    def _run(self, change: Transaction, syncs: bool = False) -> Message:
-        """Returns the result of the last step. After a failure the descriptor may own a job of
-        which nobody knows, so it is closed."""
-        self._job = None
-        try:
-            if syncs:
-                self._base.sync()
-            return change._run()[-1]
-        except BaseException:
-            self.close()
-            raise
+    def _open_for_puts(self) -> Directory:
+        """In a directory that is no queue, nobody would ever take the jobs."""
+        directory = self._worker().queue
+        directory.call(FILES_GET_QUEUE, {"only_settings": True})
+        return directory
+
+    def _worker(self) -> Worker:
+        worker: Worker | None = getattr(self._local, "worker", None)
+        if worker is None or worker.process != os.getpid():
+            worker = self._local.worker = Worker(self._directory, self._base, self._place)
+            self._workers[id(worker)] = worker
+        return worker

@@ -2,18 +2,22 @@
 
 import contextlib
 import dataclasses
+import datetime
 import errno
+import math
 import os
 import pathlib
 
+from ._durable import sync_at_or_below
 from ._errors import ConditionFailed
 from ._messages import CONDITION_KINDS, FILES_TRANSACT, STEP_KINDS
 from ._mount import Directory, Path
 from ._wire import Message
 
+Seconds = float | datetime.timedelta
+
 MOST_STEPS = 128
 MOST_STEP_BYTES = 4096
-_NAMING_STEPS = {STEP_KINDS[kind] for kind in ("SYMLINK", "LINK", "RENAME", "EXCHANGE")}
 _FAILURES = ["does not exist", "exists", "has another tag", "is not locked with this token"]
 
 
@@ -29,6 +33,22 @@ def checked(number: int | None, least: int, what: str) -> int | None:
     if number is not None and not least <= number < 1 << 32:
         raise ValueError(f"{what} must be from {least} to {(1 << 32) - 1}, not {number}")
     return number
+
+
+def seconds_of(time: Seconds) -> float:
+    return time.total_seconds() if isinstance(time, datetime.timedelta) else time
+
+
+def whole_seconds(time: Seconds | None, what: str) -> int | None:
+    return None if time is None else checked(math.ceil(seconds_of(time)), 1, what)
+
+
+def _sources_of(step: Message) -> list[bytes]:
+    if step["kind"] == STEP_KINDS["SYMLINK"]:
+        return [os.path.normpath(os.path.join(os.path.dirname(step["path"]), step["data"]))]
+    if step["kind"] == STEP_KINDS["EXCHANGE"]:
+        return [step["source"], step["path"]]
+    return [step["source"]] if "source" in step else []
 
 
 def _umask() -> int:
@@ -70,12 +90,12 @@ class Transaction:
         return self._condition("LOCKED", path, token=token)
 
     def put(self, path: Path, data: bytes | str, *, mode: int | None = None,
-            ttl: int | None = None, sequential: bool = False) -> "Transaction":
+            ttl: Seconds | None = None, sequential: bool = False) -> "Transaction":
         """A new file takes the place of what is at `path`, and keeps its rights. It is removed
         after `ttl` seconds. A sequential one gets a rising number at the end of its name."""
         contents = data.encode() if isinstance(data, str) else bytes(memoryview(data))
         return self._step("PUT", path, data=contents, mode=checked(mode, 0, "mode"),
-                          seconds=checked(ttl, 1, "ttl"), is_sequential=sequential or None)
+                          seconds=whole_seconds(ttl, "ttl"), is_sequential=sequential or None)
 
     def mkdir(self, path: Path, mode: int | None = None) -> "Transaction":
         return self._step("MKDIR", path, mode=checked(mode, 0, "mode"))
@@ -97,9 +117,9 @@ class Transaction:
         """Removes a file or an empty directory."""
         return self._step("REMOVE", path)
 
-    def keep(self, path: Path, ttl: int | None) -> "Transaction":
+    def keep(self, path: Path, ttl: Seconds | None) -> "Transaction":
         """The file has `ttl` seconds to live from now on. With None it stays."""
-        return self._step("KEEP", path, seconds=checked(ttl, 1, "ttl"))
+        return self._step("KEEP", path, seconds=whole_seconds(ttl, "ttl"))
 
     def commit(self) -> list[Result]:
         """Raises ConditionFailed or OSError if nothing was changed, and OutcomeUnknown if nobody
@@ -125,8 +145,8 @@ class Transaction:
         if kinds & {STEP_KINDS["PUT"], STEP_KINDS["MKDIR"]}:
             request["umask"] = _umask()
         # A name that survives a power cut must not stand for bytes that did not.
-        if self._syncs and kinds & _NAMING_STEPS:
-            self._directory.sync()
+        for source in {path for step in steps if self._syncs for path in _sources_of(step)}:
+            sync_at_or_below(os.path.join(self._directory.path, os.fsdecode(source)))
         with contextlib.ExitStack() as staged:
             for step in steps:
                 if step["kind"] == STEP_KINDS["PUT"] and len(step["data"]) > MOST_STEP_BYTES:
@@ -168,6 +188,6 @@ def _discard(path: Path, directory: int) -> None:
 
 
 def transaction(directory: Path, *, sync: bool = True) -> Transaction:
-    """Begins a transaction on the files below a directory of a mount. With `sync`, the mount's
-    writes are brought to disk before a commit that moves or links something."""
+    """Begins a transaction on the files below a directory of a mount. With `sync`, a commit first
+    syncs what it moves, links or points a symbolic link at."""
     return Transaction(Directory(directory), sync)

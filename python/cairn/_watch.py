@@ -122,6 +122,8 @@ def watch(path: Path, *, since: int | None = None, cursor: Path | None = None,
         request.update(cluster_id=place.saved[0], after=place.saved[2])
     directory = Directory(path)
     page = _read(directory, request, waits=False)
+    if "arrived" in kinds and "reports_arrivals" not in page:
+        raise OSError(errno.EOPNOTSUPP, "'arrived' needs cluster version 4", os.fspath(path))
     if place and place.saved and place.saved[1] != page["inode"]:
         raise ValueError(f"{cursor} is the cursor of another directory")
     if place and not place.saved:

@@ -1,0 +1,127 @@
+"""A job, and the worker that has taken it."""
+
+import contextlib
+import json
+import os
+import traceback
+
+from ._durable import WriteScope
+from ._errors import ConditionFailed, LockLost, OutcomeUnknown
+from ._files import read_contents
+from ._mount import Directory
+from ._transaction import MOST_STEP_BYTES, Seconds, Transaction, whole_seconds
+from ._wire import Message
+
+
+class Worker:
+    """What one thread of one process has open of a queue. It has one job at a time."""
+
+    def __init__(self, queue: str, base: str, place: str) -> None:
+        self.queue = Directory(queue)
+        self.base = Directory(base)  # It owns the job's lock.
+        self.place = place  # The queue's path from there.
+        self.process = os.getpid()
+        self.token = 0  # That of its job.
+
+    def give_back(self) -> None:
+        self.token = 0
+        self.base.close()
+
+    def run(self, change: Transaction, scope: WriteScope | None = None) -> Message:
+        """Returns the result of the last step. After a failure the descriptor may own a job of
+        which nobody knows, so it is closed."""
+        self.token = 0
+        try:
+            if scope is not None:
+                scope.sync()
+            return change._run()[-1]
+        except BaseException:
+            self.give_back()
+            self.queue.close()
+            raise
+
+
+class Job:
+    """A job that this worker has taken. As a context manager it is acknowledged at the end of the
+    block, or released if that raises an exception. A forked child does neither."""
+
+    def __init__(self, worker: Worker, queue: str, taken: Message,
+                 scope: WriteScope | None) -> None:
+        self._worker = worker
+        self._taken = taken
+        self._scope = scope
+        self.name = os.fsdecode(taken["name"])
+        self.path = os.path.join(queue, self.name)
+        self.token: int = taken["token"]
+        self.attempts: int = taken["attempts"]  # This one is included.
+        self._place = os.path.join(worker.place, self.name)
+        # Its steps take effect with the acknowledgement, and so exactly once.
+        self.result = Transaction(worker.base, sync=scope is not None)
+
+    def __enter__(self) -> "Job":
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if not self._is_held():
+            return
+        if kind is None:
+            return self.acknowledge()
+        self._record_failure(kind.__name__, traceback.format_exc())
+        self.release()
+
+    @property
+    def data(self) -> bytes:
+        data = read_contents(self._worker.base, self._place, self._taken)
+        if data is None:
+            raise LockLost(f"the job {self.path} is gone")
+        return data
+
+    def acknowledge(self) -> None:
+        """Removes the job and commits `result`. LockLost: the job had timed out, or its session
+        had ended, and nothing was changed. After any exception the worker no longer has it."""
+        self._finish(take_next=False)
+
+    def release(self) -> None:
+        """The attempt has failed. The job comes again, or becomes a dead letter."""
+        if self._is_held():
+            with contextlib.suppress(OSError, OutcomeUnknown):
+                self._worker.run(self._begin()._step("RELEASE", "", inode=self._taken["inode"]))
+
+    def extend(self, seconds: Seconds | None = None) -> None:
+        """The worker may keep the job for so long from now on, or for the queue's timeout."""
+        change = self._begin().if_locked(self._place, self.token)
+        try:
+            change._step("EXTEND", self._place, seconds=whole_seconds(seconds, "seconds"))._run()
+        except ConditionFailed:
+            raise self._lost() from None
+
+    def _begin(self) -> Transaction:
+        return Transaction(self._worker.base)
+
+    def _is_held(self) -> bool:
+        return self._worker.token == self.token and self._worker.process == os.getpid()
+
+    def _lost(self) -> LockLost:
+        return LockLost(f"this worker does not have the job {self.path}")
+
+    def _record_failure(self, cause: str, output: str) -> None:
+        """The record is only for people, and a cluster before version 4 refuses it."""
+        record = {"attempt": self.attempts, "host": os.uname().nodename, "cause": cause[:100]}
+        while len(data := json.dumps({**record, "output": output}).encode()) > MOST_STEP_BYTES:
+            output = output[len(output) // 4 + 1:]
+        with contextlib.suppress(OSError, OutcomeUnknown):
+            self._begin()._step("RECORD_FAILURE", self._worker.place, inode=self._taken["inode"],
+                                data=data)._run()
+
+    def _finish(self, take_next: bool) -> Message:
+        if not self._is_held():
+            raise self._lost()
+        own = len(self.result._conditions)
+        self.result.if_locked(self._place, self.token).remove(self._place)
+        self.result._step("RELEASE", "", inode=self._taken["inode"])
+        if take_next:
+            self.result._step("TAKE", self._worker.place)
+        try:
+            return self._worker.run(self.result, self._scope)
+        except ConditionFailed as failure:
+            raise (self._lost() if failure.index == own else failure) from None
