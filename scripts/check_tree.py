@@ -49,7 +49,7 @@ CLIENT_SUBSYSTEMS = {
     "write": (["cache", "chunks", "metadata"], ["file_writer", "readable_file", "stored_bytes"]),
     "read": (["chunks", "write"], ["file_reader", "hole_finder"]),
     "unleased": (["cache", "chunks", "metadata", "read", "write"],
-                 ["unleased_names", "unleased_opens"]),
+                 ["feed_lag", "unleased_names", "unleased_opens"]),
     "ranges": (["chunks", "read", "write"], ["range_writer"]),
 }
 CLIENT_SHARED_HEADERS = ["file_locks", "file_system", "open_file", "route", "window"]
@@ -125,6 +125,11 @@ COVERED_BY = {
     "metaserver/jobs/directory_settings.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/jobs/entry_exchange.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/jobs/entry_moves.cc": "tests/cluster/snapshots/restore_in_place_test.py",
+    **dict.fromkeys(
+        ["client/mapped_holes.cc", "client/metadata/user_threads.cc",
+         "metaserver/frozen/freeze_check.cc", "metaserver/frozen/frozen_listing.cc",
+         "metaserver/queues/job_access.cc", "metaserver/trash/moved_trash.cc"],
+        "tests/cluster/users/isolation_test.py"),
     "cli/trash/database_servers.cc": "tests/cluster/snapshots/live_databases_test.py",
     "metaserver/jobs/endangered_databases.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/jobs/job_proposer.cc": "tests/cluster/snapshots/restore_in_place_test.py",

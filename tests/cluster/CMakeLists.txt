@@ -223,6 +223,8 @@ cairn_cluster_test(restore_in_place ci 2)
 cairn_cluster_test(rollback_large full 2 SCRIPT rollback CASES
   no_change_comes_between_the_steps_of_a_large_exchange)
 cairn_cluster_test(rollback ci 2)
+cairn_cluster_test(live_postgres full 2 SCRIPT live_databases CASES
+  every_part_of_a_running_postgres_is_protected)
 cairn_cluster_test(live_databases ci 2)
 cairn_cluster_test(retained_space_quick ci 2 SCRIPT retained_space CASES
   appended_chunks_are_not_copied_and_unseen_blocks_are_freed
@@ -259,3 +261,11 @@ cairn_suite(bench_rack nightly ALONE
           --only write,tree,read,hot,beside,checkpoint,dataset,frozen,sick,repair,busy,grow,ingest)
 cairn_suite(bench_scale nightly ALONE COMMAND ${bench}/scale --bin ${CMAKE_BINARY_DIR}/bin --disks 48)
 cairn_suite(bench_many_files nightly 8 COMMAND ${bench}/many_files.py --files 200000)
+
+# users/
+cairn_cluster_test(arrivals ci 2)
+cairn_cluster_test(command_rights ci 2)
+cairn_cluster_test(isolation ci 2)
+cairn_cluster_test(job_durability full 2)
+cairn_cluster_test(python_concurrency ci 2)
+cairn_cluster_test(workers ci 2)

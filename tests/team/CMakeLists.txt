@@ -16,5 +16,7 @@ else()
   cairn_soak(team full 20 3)
   cairn_soak(team_nightly nightly 60 3)
   cairn_soak(team_undo nightly 15 4 --busy undo undo_beside_database)
+  cairn_soak(team_jobs nightly 6 4 --workloads render_farm unsynced_scratch --busy render_farm
+             --faults blackout power_cut long_outage)
   cairn_suite(team_verdicts ci 1 ON_HOST COMMAND verdicts_test.py)
 endif()

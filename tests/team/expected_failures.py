@@ -2,8 +2,6 @@
 
 import dataclasses
 
-POWER_LOSSES = ("power_cut", "blackout")
-
 
 @dataclasses.dataclass(frozen=True)
 class ExpectedFailure:
@@ -13,9 +11,4 @@ class ExpectedFailure:
     during: tuple[str, ...] = ()
 
 
-EXPECTED_FAILURES = [
-    ExpectedFailure("a job fails because another program has lost writes",
-                    r"queue_workers: `cairn queue work .*were lost", POWER_LOSSES),
-    ExpectedFailure("a job waits for the one-copy files of others",
-                    r"queue_workers: `cairn queue work .*writes are kept for", ("long_outage",)),
-]
+EXPECTED_FAILURES: list[ExpectedFailure] = []

@@ -49,6 +49,11 @@ def every_part_of_a_running_postgres_is_protected():
                    "create table spaced tablespace space as select * from plain")
         server.stop("fast")
         snapshot("create", c.mount, "good")
+        server.start()
+        idle = [restore(top / part, "--replace") for part in ("space", "wal")]
+        server.stop("fast")
+        for result in idle:
+            assert_fails(result, 1, "stop it")
         for part in ("data/base", "space", "wal"):
             with running_with_idle_session(server):
                 assert_fails(restore(other / part, "--replace"), 1, "stop it")

@@ -1,0 +1,60 @@
+"""`cairn watch` reports each complete file once, and only when the watcher can read it."""
+
+from accounting.books_test import changes, newest
+from harness import main
+from mounts.accepted_writes_test import extra_mount
+from users.shared_host import ADA, script_as, shared_host, started_as
+
+WAYS = {"written": "cat $1 >$2", "copied": "cp $1 $2", "moved": "cp $1 away; mv away $2",
+        "rsynced": "rsync $1 $2", "cloned": "cairn clone $1 $2", "put": "cairn put $2 <$1",
+        "renamed": "cp $1 $2.part; mv $2.part $2", "saved": "cp $1 $2XYZ; mv $2XYZ $2",
+        "linked": "cp $1 away; ln away $2; rm away", "synced": "dd if=$1 of=$2 bs=1M conv=fsync",
+        "moved_open": "exec 3>away; mv away $2; cat $1 >&3; exec 3>&-"}
+SIZES = (0, 10, 100_000, 5_000_000)
+
+
+def each_way_to_deliver_a_file_is_one_arrival():
+    with shared_host(mounts=2) as c, extra_mount(c, "dirsync") as (unqueued, _):
+        for name, mount in (("a", c.mount), ("b", unqueued)):
+            script_as(c, ADA, f"mkdir {name}; sync .")
+            inbox = c.mounts[1] / name
+            start, wanted = newest(inbox), []
+            for size in SIZES:
+                script_as(c, ADA, f"head -c {size} /dev/urandom >source", mount)
+                for way, script in WAYS.items():
+                    script_as(c, ADA, f"set source {name}/{way}{size}; {script}", mount)
+                    wanted.append((f"{inbox}/{way}{size}", size))
+            script_as(c, ADA, f"mkdir {name}/empty tree; mv tree {name}; cairn sync .", mount)
+            *files, tree = sorted(changes(inbox, "--since", start, "--only", "arrived"),
+                                  key=lambda change: change["type"] == "directory")
+            found = [(change["path"], int(change["size"])) for change in files]
+            assert sorted(found) == sorted(wanted), \
+                [each for each in found + wanted if found.count(each) != wanted.count(each)]
+            assert tree["path"] == f"{inbox}/tree"
+
+
+def a_lagging_mount_shows_a_file_when_its_event_comes():
+    with shared_host() as c:
+        for level in ("bounded:3s", "eventual"):
+            script_as(c, ADA, "echo old | cairn put config")
+            with extra_mount(c, f"consistency={level}") as (point, _), \
+                    started_as(c, ADA, "exec cairn watch . --only arrived --exec cat",
+                               point) as watch:
+                watch.stderr.readline()
+                assert (point / "config").read_text() == "old\n"
+                script_as(c, ADA, "echo new | cairn put config")
+                assert watch.stdout.readline() == "new\n"
+
+
+def names_below_a_covering_mount_are_not_reported():
+    with shared_host() as c:
+        seen = script_as(c, 0, """mkdir covered bound; touch covered/secret bound/shown
+            unshare -m sh -ec 'mount -n -t tmpfs none covered; mount -n --bind -o ro bound bound
+                               cairn watch . --since 0 --no-follow'""").stdout
+        assert "shown" in seen and "secret" not in seen, seen
+
+
+if __name__ == "__main__":
+    main(each_way_to_deliver_a_file_is_one_arrival,
+         a_lagging_mount_shows_a_file_when_its_event_comes,
+         names_below_a_covering_mount_are_not_reported)

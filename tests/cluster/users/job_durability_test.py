@@ -1,0 +1,72 @@
+"""A job waits for its own writes and hears of its own losses, and of no others (decision 0060)."""
+
+import contextlib
+
+from harness import main
+from mounts.accepted_writes_test import extra_mount
+from recovery.power_cut_test import booted_machine
+from users.shared_host import (ADA, BEN, install_for_all, refusal_of, script_as, shared_host,
+                               started_as)
+
+# Each runs `sh ../work` in the current directory.
+RUNNERS = {
+    "lock": "cairn lock run lock -- sh ../work",
+    "queue": "cairn queue work q --once -- sh ../work",
+    **{name: f"""python3 -c 'import cairn, os\nwith {block}: os.system("sh ../work")'"""
+       for name, block in {"py_lock": 'cairn.Lock("lock")', "py_queue": 'cairn.Queue("q").take()',
+                           "py_block": 'cairn.durable(".")'}.items()}}
+WRITE = "head -c 300000 /dev/urandom >out"
+
+
+def in_new_directory(name, runner):
+    return (f"mkdir {name}; cd {name}; cairn queue create q >&2; cairn queue put q --name job x "
+            f">&2; exec 9<&0; {runner}")
+
+
+def after_a_power_cut_exactly_the_jobs_with_losses_fail():
+    with booted_machine() as machine, extra_mount(machine.cluster, "rw") as (point, _), \
+            contextlib.ExitStack() as stack:
+        c = machine.cluster
+        install_for_all(c)
+        point.chmod(0o777)
+        (point / "work").write_text(f"case $PWD in *-lost) {WRITE};; esac; echo; cat <&9")
+        runners = {f"{name}-{fate}": runner
+                   for fate in ("safe", "lost") for name, runner in RUNNERS.items()}
+        runners = {"all": "cairn lock run lock --sync-mount -- sh ../work", **runners}
+        jobs = {}
+        for name, runner in runners.items():
+            jobs[name] = stack.enter_context(
+                started_as(c, ADA, in_new_directory(name, runner), point))
+            assert jobs[name].stdout.readline() == "\n", jobs[name].communicate()
+        script_as(c, 0, "cat */out >/dev/null")  # Another mount's read makes the servers have it.
+        machine.cut_power([])
+        machine.boot()
+        for name, job in jobs.items():
+            errors = job.communicate(timeout=120)[1]
+            assert (job.returncode == 0) == name.endswith("safe"), (name, errors)
+            if name.endswith("lost"):
+                assert f"/{name}/out" in errors and errors.count("/out") == 1, errors
+                assert (point / name / "q/job").exists()
+        script_as(c, BEN, "cairn lock run later -- true", point)
+
+
+def unreachable_files_hold_up_only_what_depends_on_them():
+    with shared_host(chunkservers=3, copies=3) as c, extra_mount(c, "timeout=10s") as (point, _):
+        script_as(c, ADA, f"mkdir scratch; {WRITE}; sync out; echo '{WRITE}' >work; sync .")
+        c.cairn("layout", "set", c.mount / "scratch", "--copies", 1)
+        script_as(c, ADA, "for n in $(seq 40); do head -c 20000 out >scratch/$n; done", point)
+        script_as(c, 0, "cat scratch/* >/dev/null")
+        c.kill("chunk", 3)
+        assert "not all writes" in refusal_of(c, ADA, "cairn txn --rename scratch done", point)
+        for user in (ADA, BEN):
+            for name, runner in RUNNERS.items():
+                script_as(c, user, in_new_directory(f"{name}{user}", runner), point)
+            script_as(c, user, f"""cd lock{user}; {WRITE}; cairn txn --symlink out current
+                python3 -c 'import cairn; cairn.transaction(".").rename("out", "done").commit()'
+                cairn freeze .""", point)
+        c.start("chunk", 3)
+
+
+if __name__ == "__main__":
+    main(after_a_power_cut_exactly_the_jobs_with_losses_fail,
+         unreachable_files_hold_up_only_what_depends_on_them)

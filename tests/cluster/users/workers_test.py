@@ -1,0 +1,101 @@
+"""Workers and locks behave as shells, systemd and containers expect."""
+
+import json
+import os
+import pathlib
+import signal
+import socket
+
+from harness import is_running, main, wait_until
+from users.shared_host import ADA, BEN, refusal_of, script_as, shared_host, started_as
+
+# It says how many signals it has got by the end of its clean-up.
+PROGRAM = """import os, signal
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+print(os.getpid(), flush=True)
+signal.sigwait([signal.SIGTERM])
+print("twice" if signal.sigtimedwait([signal.SIGTERM], 1) else "once")
+"""
+
+
+def state_of(pid):
+    return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
+
+
+def a_program_below_a_shell_gets_one_signal_and_time_to_clean_up():
+    with shared_host() as c:
+        (c.mount / "program").write_text(PROGRAM)
+        script_as(c, ADA, "cairn queue create q --delay 0s --attempts 9; cairn queue put q x")
+        for runner in ("lock run lock", "queue work q", "queue work q --jobs 2"):
+            for send in (os.kill, os.killpg):
+                with started_as(c, ADA, f"exec cairn {runner} -- sh -c 'python3 program;:'") as job:
+                    job.stdout.readline()
+                    send(job.pid, signal.SIGTERM)
+                    assert job.communicate(timeout=30)[0] == "once\n", (runner, send)
+        with started_as(c, ADA, "exec cairn queue work q -- setsid -fw python3 program") as job:
+            program = int(job.stdout.readline())
+            os.killpg(job.pid, signal.SIGKILL)
+            script_as(c, ADA, "cairn queue work q --once -- true")
+            assert not is_running(program)
+
+
+def waiting_commands_stop_and_end_at_once():
+    with shared_host() as c:
+        script_as(c, 0, "cairn queue create q; cairn queue put q x")
+        with started_as(c, 0, "exec unshare -pfm --mount-proc --kill-child "
+                              "cairn queue work q --json -- true") as container:
+            container.stdout.readline()
+            children = pathlib.Path(f"/proc/{container.pid}/task/{container.pid}/children")
+            os.kill(int(children.read_text()), signal.SIGTERM)
+            assert container.wait(8) == 143
+        with started_as(c, ADA, "exec cairn watch . --only created") as watch:
+            watch.stderr.readline()
+            wait_until(lambda: state_of(watch.pid) == "S", 8, "the watch to wait")
+            watch.send_signal(signal.SIGSTOP)
+            wait_until(lambda: state_of(watch.pid) == "T", 8, "the watch to stop")
+            (c.mount / "meanwhile").touch()
+            watch.send_signal(signal.SIGCONT)
+            assert "meanwhile" in watch.stdout.readline()
+
+
+def a_removed_lock_file_gives_no_second_holder():
+    with shared_host(mounts=2) as c:
+        with started_as(c, ADA, "exec cairn lock run lock -- sh -c 'echo $$; exec cat'") as first:
+            program = int(first.stdout.readline())
+            script_as(c, BEN, f"rm -f lock; cairn lock run lock -- test ! -e /proc/{program}",
+                      c.mounts[1])
+            assert first.wait(20) == 11 and "removed" in first.stderr.read()
+        script_as(c, ADA, "cairn lock run lock -- rm -f lock; echo a >text; "
+                          "cairn lock run text -- sed -i s/a/b/ text")
+        script_as(c, 0, "cairn snapshot create . s")
+        assert "snapshot" in refusal_of(c, ADA, "cairn lock run --shared .snapshots/s/text -- true")
+
+
+def jobs_run_side_by_side_and_dead_letters_say_why():
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q --attempts 1 --timeout 60s; chmod 777 q; "
+                          "seq 3 | cairn queue put q --lines")
+        script_as(c, BEN, "cairn queue work q -j 3 --until-empty -- sh -c "
+                          "'touch $(cat); until [ -e 1 -a -e 2 -a -e 3 ]; do sleep 0.05; done'")
+        workers = {"exit": "cairn queue work q --once -- sh -c 'seq 9999; exit 3'",
+                   "python": "python3 -c 'import cairn\nwith cairn.Queue(\"q\").take(): 1 / 0'",
+                   "slow": "cairn queue work q --once --timeout 2s -- sh -c 'echo hm >&2;sleep 99'"}
+        for name, worker in workers.items():
+            script_as(c, ADA, f"cairn queue put q --name {name} x")
+            passed_on = script_as(c, BEN, worker, check=False).stdout
+            assert len(passed_on.split()) == (9999 if name == "exit" else 0)
+            wait_until((c.mount / "q/.dead" / name).exists, 20, "the dead letter")
+        listed = script_as(c, ADA, "cairn queue dead q --json").stdout
+        failed, raised, slow = map(json.loads, listed.splitlines())
+        assert (failed["exit_code"], failed["host"]) == (3, socket.gethostname())
+        assert failed["output"].endswith("\n9999\n") and "division by zero" in raised["output"]
+        assert slow["output"] == "hm\n", slow
+        assert "exit code 3" in script_as(c, ADA, "cairn queue dead q").stdout
+        script_as(c, ADA, "cairn queue put q x")
+        assert "No space" in refusal_of(c, BEN, "cairn queue work q --once -- cat >/dev/full")
+
+
+if __name__ == "__main__":
+    main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
+         waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
+         jobs_run_side_by_side_and_dead_letters_say_why)
