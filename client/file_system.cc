@@ -296,8 +296,11 @@ class Mount final : public MountedFileSystem {
   Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout) override {
     return write_back_.SyncWritten(files, timeout);
   }
-  Status SyncAtOrBelow(InodeId inode, Duration timeout) override {
-    return write_back_.SyncAtOrBelow(inode, timeout);
+  Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId inode, Duration timeout) override {
+    const auto look_up = [&](InodeId parent, std::string_view name) {
+      return metadata_operations_.Lookup(who, parent, name);
+    };
+    return write_back_.SyncAtOrBelow(inode, write_back_.FindMoved(who.uid, look_up), timeout);
   }
   uint64_t LastLoss() override { return session_.losses().newest(); }
   bool IsSettled(InodeId inode) override { return write_back_.IsSettled(inode); }

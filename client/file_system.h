@@ -208,6 +208,7 @@ struct WrittenFiles {
   std::vector<InodeId> inodes;  // Sorted.
   uint64_t last_earlier_loss = 0;
   bool includes_all = false;  // It stands for all files of the mount.
+  bool has_trees = false;     // Some inodes are directories, and stand for the files below them.
 };
 
 class FileLocks;
@@ -372,11 +373,14 @@ class MountedFileSystem {
   // Returns the same, and leaves it for the next call.
   virtual LostFiles PeekLosses(uint32_t /*uid*/, InodeId /*inode*/) { return {}; }
   // These two wait for no other files. The first returns all losses since the given one, to every
-  // caller, and after the second TakeLosses() must follow.
+  // caller. The second returns only those of files that were moved, so TakeLosses() must follow.
   virtual Result<LostFiles> SyncWritten(const WrittenFiles& /*files*/, Duration /*timeout*/) {
     return LostFiles();
   }
-  virtual Status SyncAtOrBelow(InodeId /*inode*/, Duration /*timeout*/) { return OkStatus(); }
+  virtual Result<LostFiles> SyncAtOrBelow(const Identity& /*who*/, InodeId /*inode*/,
+                                          Duration /*timeout*/) {
+    return LostFiles();
+  }
   virtual uint64_t LastLoss() { return 0; }
   // Returns whether the file is closed and on disk, and has lost nothing.
   virtual bool IsSettled(InodeId /*inode*/) { return true; }

@@ -112,19 +112,49 @@ void WriteBack::HurryIfFew(const std::vector<FileWriterPtr>& files) {
 
 Result<LostFiles> WriteBack::SyncWritten(const WrittenFiles& files, Duration timeout) {
   const FileFilter filter = [&](InodeId inode) {
-    return files.includes_all || std::ranges::binary_search(files.inodes, inode);
+    return mount_.session.losses().IsAmong(files, inode);
   };
   RETURN_IF_ERROR(SyncAll(AwaitBacklog(timeout, filter), filter));
   return mount_.session.losses().ListOf(files);
 }
 
+// Transactions and other mounts rename files without this one's knowledge.
+WrittenFiles WriteBack::FindMoved(
+    uint32_t uid, const std::function<Result<Entry>(InodeId, std::string_view)>& look_up) const {
+  const KnownNames& names = mount_.session.names();
+  absl::flat_hash_map<InodeId, bool> known{{kRootInode, false}};
+  bool is_unanswered = false;
+  const auto has_moved = [&](InodeId inode) {
+    if (const auto found = known.find(inode); found != known.end()) return found->second;
+    const auto [parent, name] = names.OnlyPlaceOf(inode);
+    if (parent == InodeId() || is_unanswered) return true;
+    const Result<Entry> now = look_up(parent, name);
+    const ErrorCode code = internal::StatusOf(now).code();
+    is_unanswered = IsTransient(code);
+    return known[inode] = now ? now->attributes.st_ino != inode.value
+                              : is_unanswered || code == ErrorCode::kNotFound ||
+                                    code == ErrorCode::kStaleHandle;
+  };
+  WrittenFiles moved{{}, mount_.session.losses().newest()};
+  for (const File& file : unsynced_.All()) {
+    if (file.written_by.uid() == uid &&
+        std::ranges::any_of(names.Ancestry(file.writer->id()), has_moved))
+      moved.inodes.push_back(file.writer->id());
+  }
+  std::ranges::sort(moved.inodes);
+  return moved;
+}
+
 // A file whose place is uncertain counts for every directory.
-Status WriteBack::SyncAtOrBelow(InodeId top, Duration timeout) {
+Result<LostFiles> WriteBack::SyncAtOrBelow(InodeId top, const WrittenFiles& moved,
+                                           Duration timeout) {
   const FileFilter filter = [&](InodeId inode) {
     const std::vector<InodeId> ancestry = mount_.session.names().Ancestry(inode);
-    return ancestry.back() != kRootInode || std::ranges::count(ancestry, top) > 0;
+    return ancestry.back() != kRootInode || std::ranges::count(ancestry, top) > 0 ||
+           std::ranges::binary_search(moved.inodes, inode);
   };
-  return SyncAll(AwaitBacklog(timeout, filter), filter);
+  RETURN_IF_ERROR(SyncAll(AwaitBacklog(timeout, filter), filter));
+  return mount_.session.losses().ListOf(moved);
 }
 
 // A file passes through these states in this order.

@@ -100,7 +100,8 @@ Status AdmitPages(fuse_req_t request, size_t size, off_t offset, const fuse_file
                                                 may_be_fault);
 }
 
-void Read(fuse_req_t request, fuse_ino_t, size_t size, off_t offset, fuse_file_info* file) {
+void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_file_info* file) {
+  ScopesOf(request).OnRead(InodeOf(inode));
   if (const Status admitted = AdmitPages(request, size, offset, file); !admitted.ok())
     return ReplyStatus(request, admitted);
   Result<std::vector<Payload>> slices =

@@ -33,8 +33,10 @@ SyncResult SyncMount(fuse_req_t request, InodeId inode, std::string_view attribu
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
   const Duration timeout = std::min(context.timeout, kLongestWriteBack);
   const bool is_whole = attribute != kSyncBelowAttribute;
+  const Result<LostFiles> of_moved =
+      is_whole ? LostFiles() : context.files.SyncAtOrBelow(CallerOf(request), inode, timeout);
   const Status synced = is_whole ? context.files.SyncAll(context.files.AwaitBacklog(timeout))
-                                 : context.files.SyncAtOrBelow(inode, timeout);
+                                 : internal::StatusOf(of_moved);
   if (!synced.ok() && is_whole && context.end != nullptr) context.end->OnSyncFailed();
   if (!synced.ok()) return {synced, {}};
   if (fuse_req_interrupted(request) != 0) return {{ErrorCode::kCancelled, "interrupted"}, {}};
@@ -43,7 +45,8 @@ SyncResult SyncMount(fuse_req_t request, InodeId inode, std::string_view attribu
   if (context.link != nullptr && inode == context.link->root()) inode = kRootInode;
   if (attribute == kSyncBeforeUnmountAttribute)
     return {synced, context.files.PeekLosses(user, inode)};
-  return {synced, context.files.TakeLosses(user, inode)};
+  const LostFiles lost = context.files.TakeLosses(user, inode);
+  return {synced, lost.count > 0 ? lost : *of_moved};
 }
 
 Status SyncMountOrLoss(fuse_req_t request, InodeId inode) {
@@ -82,8 +85,10 @@ void SyncScope(fuse_req_t request, const fuse_file_info* file) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
   const std::optional<WrittenFiles> written = ScopesOf(request).Collect(file->fh);
   if (!written) return ReplyStatus(request, {ErrorCode::kInvalidArgument, "no scope has begun"});
-  const Result<LostFiles> lost =
-      context.files.SyncWritten(*written, std::min(context.timeout, kLongestWriteBack));
+  Result<LostFiles> lost = ScopesOf(request).LossesOfRemoved(file->fh);
+  if (lost->count == 0) {
+    lost = context.files.SyncWritten(*written, std::min(context.timeout, kLongestWriteBack));
+  }
   const SyncAnswer answer =
       MakeAnswer(request, {internal::StatusOf(lost), lost.value_or(LostFiles())},
                  !written->includes_all || IsFromRootOrOwner());

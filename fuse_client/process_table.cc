@@ -59,7 +59,8 @@ std::optional<ProcessIds> ProcDirectory::IdsOf(uint32_t thread) const {
 std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
   const std::string status = ReadProcFile(fmt::format("/proc/{}/status", thread));
   const ProcessIds ids{.process = static_cast<uint32_t>(NumberIn(status, "Tgid", 10)),
-                       .parent = static_cast<uint32_t>(NumberIn(status, "PPid", 10))};
+                       .parent = static_cast<uint32_t>(NumberIn(status, "PPid", 10)),
+                       .group = static_cast<uint32_t>(NumberIn(status, "NSpgid", 10))};
   return ids.process == 0 ? std::nullopt : std::optional(ids);
 }
 

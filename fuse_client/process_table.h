@@ -16,6 +16,7 @@ namespace cairn::fuse {
 struct ProcessIds {
   uint32_t process = 0;
   uint32_t parent = 0;  // It is 0 for the first process of the namespace.
+  uint32_t group = 0;
 };
 
 struct ProcessInfo {

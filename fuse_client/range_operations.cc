@@ -22,12 +22,13 @@ void Seek(fuse_req_t request, fuse_ino_t, off_t offset, int whence, fuse_file_in
   fuse_reply_lseek(request, static_cast<off_t>(*found));
 }
 
-void CopyRange(fuse_req_t request, fuse_ino_t, off_t source_offset, fuse_file_info* source,
+void CopyRange(fuse_req_t request, fuse_ino_t origin, off_t source_offset, fuse_file_info* source,
                fuse_ino_t inode, off_t offset, fuse_file_info* file, size_t length, int) {
   const MountedFileSystem::FileRange from{FileOf(source),
                                           static_cast<uint64_t>(source_offset), length};
   const Result<uint64_t> copied = FileSystemOf(request).CopyRange(
       fuse_req_ctx(request)->uid, from, FileOf(file), static_cast<uint64_t>(offset));
+  ScopesOf(request).OnRead(InodeOf(origin));
   NoteWritten(request, inode);
   if (!copied.has_value()) return ReplyStatus(request, copied.error());
   fuse_reply_write(request, *copied);

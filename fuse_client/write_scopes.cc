@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/mount_request.h"
+
 namespace cairn::fuse {
 namespace {
 
 constexpr Duration kLineageLifetime = std::chrono::milliseconds(250);  // No id is reused so soon.
 constexpr size_t kMaxCachedLineages = 4096;
 constexpr size_t kMaxLineageLength = 1024;
+constexpr size_t kMaxMovedTrees = 1U << 16;
 
 }  // namespace
 
@@ -33,6 +36,7 @@ std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindLineage(uint32_t th
     }
     const std::optional<ProcessIds> ids = read_process_(at);
     if (!ids) break;
+    if (processes.empty()) lineage->group = ids->group;
     processes.push_back(ids->process);
     at = ids->parent;
     lineage->is_complete = at == 0;
@@ -42,26 +46,62 @@ std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindLineage(uint32_t th
   return lineages_[thread] = lineage;
 }
 
+// A mapping is inherited by a fork, and outlives the thread that has made it.
+std::vector<InodeId> WriteScopes::FindMapped(Actor owner, const Lineage& lineage) {
+  std::vector<Mappable> open;
+  {
+    const absl::MutexLock lock(&mu_);
+    for (const auto& [handle, each] : mappable_) {
+      if (each.opener.uid == owner.uid) open.push_back(each);
+    }
+  }
+  const auto descends = [](const Lineage& lower, const Lineage& upper) {
+    return upper.processes.empty() ||
+           std::ranges::count(lower.processes, upper.processes.front()) > 0;
+  };
+  std::vector<InodeId> files;
+  for (const Mappable& each : open) {
+    const std::shared_ptr<const Lineage> opener = FindLineage(each.opener.thread);
+    if (descends(*opener, lineage) || descends(lineage, *opener)) files.push_back(each.file);
+  }
+  return files;
+}
+
 void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all) {
   const std::shared_ptr<const Lineage> lineage = FindLineage(owner.thread);
   Scope scope{.process = lineage->processes.empty() ? 0 : lineage->processes.front(),
+              .group = lineage->group,
               .uid = owner.uid,
               .start = {{}, files_.LastLoss(), includes_all}};
+  {
+    const absl::MutexLock lock(&mu_);
+    scopes_[handle] = std::move(scope);
+    has_scopes_ = true;
+  }
+  const std::vector<InodeId> mapped = FindMapped(owner, *lineage);
   const absl::MutexLock lock(&mu_);
-  scopes_[handle] = std::move(scope);
-  has_scopes_ = true;
+  const auto begun = scopes_.find(handle);
+  if (begun == scopes_.end()) return;
+  for (const InodeId file : mapped) begun->second.files[file] = ++writes_;
 }
 
-// A process whose ancestors cannot be seen counts for all scopes of its user.
-void WriteScopes::Add(Actor actor, InodeId file, bool is_calling) {
-  const std::shared_ptr<const Lineage> lineage = FindLineage(actor.thread);
-  const bool is_hidden = actor.thread == 0 || (is_calling && !lineage->is_complete);
+// A process whose ancestors cannot be seen counts for all scopes of its user. An orphan has lost
+// them, and counts for those of its process group.
+bool WriteScopes::Scope::Includes(const Lineage& lineage, uint32_t user) const {
+  if (std::ranges::count(lineage.processes, process) > 0) return true;
+  const bool is_orphan =
+      lineage.group == group && group != 0 && std::ranges::count(lineage.processes, group) == 0;
+  return user == uid && (process == 0 || !lineage.is_complete || is_orphan);
+}
+
+void WriteScopes::OnWritten(Actor writer, InodeId file) {
+  if (!has_scopes_) return;
+  const std::shared_ptr<const Lineage> lineage = FindLineage(writer.thread);
   std::vector<uint64_t> overgrown;
   {
     const absl::MutexLock lock(&mu_);
     for (auto& [handle, scope] : scopes_) {
-      const bool may_belong = scope.uid == actor.uid && (is_hidden || scope.process == 0);
-      if (!may_belong && std::ranges::count(lineage->processes, scope.process) == 0) continue;
+      if (!scope.Includes(*lineage, writer.uid)) continue;
       scope.files[file] = ++writes_;
       if (scope.files.size() < scope.prune_at) continue;
       scope.prune_at = SIZE_MAX;
@@ -87,13 +127,72 @@ void WriteScopes::ForgetSettled(uint64_t handle) {
   auto& files = scope->second.files;
   for (const auto& [inode, last_write] : settled) {
     const auto file = files.find(inode);
-    if (file != files.end() && file->second == last_write) files.erase(file);
+    if (file == files.end() || file->second != last_write) continue;
+    files.erase(file);
+    scope->second.read_back.erase(inode);
   }
   scope->second.prune_at = std::max(kMinFilesToPrune, 2 * files.size());
 }
 
-void WriteScopes::OnWritten(Actor writer, InodeId file) {
-  if (has_scopes_) Add(writer, file, /*is_calling=*/true);
+void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_up) {
+  if (!has_scopes_) return;
+  const std::shared_ptr<const Lineage> lineage = FindLineage(mover.thread);
+  const auto has_mover = [&](const auto& scope) {
+    return scope.second.Includes(*lineage, mover.uid);
+  };
+  {
+    const absl::MutexLock lock(&mu_);
+    if (std::none_of(scopes_.begin(), scopes_.end(), has_mover)) return;
+  }
+  const Result<Entry> moved = look_up();
+  if (!moved) return;
+  const InodeId inode(moved->attributes.st_ino);
+  if (!S_ISDIR(moved->attributes.st_mode)) return OnWritten(mover, inode);
+  const absl::MutexLock lock(&mu_);
+  for (auto& scope : scopes_) {
+    if (has_mover(scope)) scope.second.trees.push_back(inode);
+    if (scope.second.trees.size() > kMaxMovedTrees) scope.second.trees.pop_front();
+  }
+}
+
+void WriteScopes::OnRead(InodeId file) {
+  if (!has_scopes_) return;
+  const absl::MutexLock lock(&mu_);
+  for (auto& [handle, scope] : scopes_) {
+    if (scope.files.contains(file)) scope.read_back.insert(file);
+  }
+}
+
+void WriteScopes::BeforeRemoval(absl::FunctionRef<Result<Entry>()> look_up) {
+  if (!has_scopes_) return;
+  {
+    const absl::MutexLock lock(&mu_);
+    const auto has_read = [](const auto& scope) { return !scope.second.read_back.empty(); };
+    if (std::none_of(scopes_.begin(), scopes_.end(), has_read)) return;
+  }
+  const InodeId file(look_up().value_or(Entry()).attributes.st_ino);
+  std::vector<std::pair<uint64_t, WrittenFiles>> readers;
+  {
+    const absl::MutexLock lock(&mu_);
+    for (auto& [handle, scope] : scopes_) {
+      if (scope.read_back.erase(file) == 0 || scope.of_removed.count > 0) continue;
+      readers.emplace_back(handle, WrittenFiles{{file}, scope.start.last_earlier_loss});
+    }
+  }
+  if (readers.empty() || files_.IsSettled(file)) return;
+  for (const auto& [handle, written] : readers) {
+    const Result<LostFiles> lost = files_.SyncWritten(written, kLongestWriteBack);
+    const absl::MutexLock lock(&mu_);
+    const auto scope = scopes_.find(handle);
+    if (scope == scopes_.end() || (lost && lost->count == 0)) continue;
+    scope->second.of_removed = lost ? *lost : LostFiles{1, lost.error(), {}};
+  }
+}
+
+LostFiles WriteScopes::LossesOfRemoved(uint64_t handle) {
+  const absl::MutexLock lock(&mu_);
+  const auto scope = scopes_.find(handle);
+  return scope == scopes_.end() ? LostFiles() : scope->second.of_removed;
 }
 
 void WriteScopes::OnOpenedMappable(uint64_t handle, Actor opener, InodeId file) {
@@ -102,33 +201,18 @@ void WriteScopes::OnOpenedMappable(uint64_t handle, Actor opener, InodeId file) 
 }
 
 void WriteScopes::OnReleased(uint64_t handle) {
-  mu_.Lock();
+  const absl::MutexLock lock(&mu_);
   if (scopes_.erase(handle) > 0) has_scopes_ = !scopes_.empty();
-  if (const auto open = mappable_.find(handle); open != mappable_.end() && has_scopes_) {
-    const Mappable released = open->second;
-    mu_.Unlock();
-    Add(released.opener, released.file, /*is_calling=*/false);
-    mu_.Lock();
-  }
   mappable_.erase(handle);
-  mu_.Unlock();
 }
 
 std::optional<WrittenFiles> WriteScopes::Collect(uint64_t handle) {
-  std::vector<Mappable> open;
-  {
-    const absl::MutexLock lock(&mu_);
-    const auto scope = scopes_.find(handle);
-    if (scope == scopes_.end()) return std::nullopt;
-    for (const auto& [other, each] : mappable_) {
-      if (each.opener.uid == scope->second.uid) open.push_back(each);
-    }
-  }
-  for (const Mappable& each : open) Add(each.opener, each.file, /*is_calling=*/false);
   const absl::MutexLock lock(&mu_);
   const auto scope = scopes_.find(handle);
   if (scope == scopes_.end()) return std::nullopt;
   WrittenFiles written = scope->second.start;
+  written.inodes.assign(scope->second.trees.begin(), scope->second.trees.end());
+  written.has_trees = !written.inodes.empty();
   for (const auto& [inode, last_write] : scope->second.files) written.inodes.push_back(inode);
   std::ranges::sort(written.inodes);
   return written;

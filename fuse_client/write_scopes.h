@@ -4,12 +4,15 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "client/file_system.h"
 #include "fuse_client/process_table.h"
@@ -36,7 +39,14 @@ class WriteScopes {
 
   // To be called after the write, and before its reply.
   void OnWritten(Actor writer, InodeId file);
-  // Mapped pages name no process, so they count for the one that has opened the file.
+  // What a job moves or links is its output too. `look_up` is called only for a job's process.
+  void OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_up);
+  // A job may compute its output from an intermediate file that has lost writes, and a removal ends
+  // all knowledge of that. So a file that was read back from the servers is synced before it goes.
+  void OnRead(InodeId file);
+  void BeforeRemoval(absl::FunctionRef<Result<Entry>()> look_up);
+  LostFiles LossesOfRemoved(uint64_t handle);
+  // Mapped pages name no process, so they count for all that may have the mapping.
   void OnOpenedMappable(uint64_t handle, Actor opener, InodeId file);
   void OnReleased(uint64_t handle);
 
@@ -45,15 +55,22 @@ class WriteScopes {
 
   struct Lineage {
     std::vector<uint32_t> processes;  // The thread's own, and its ancestors.
+    uint32_t group = 0;
     bool is_complete = false;
     BootTime read{};
   };
   struct Scope {
     uint32_t process = 0;
+    uint32_t group = 0;
     uint32_t uid = 0;
     WrittenFiles start;                              // Has no inodes.
     absl::flat_hash_map<InodeId, uint64_t> files{};  // With the number of the last write.
     size_t prune_at = kMinFilesToPrune;
+    absl::flat_hash_set<InodeId> read_back{};  // These are among `files`.
+    std::deque<InodeId> trees{};               // The last that were moved.
+    LostFiles of_removed{};
+
+    bool Includes(const Lineage& lineage, uint32_t user) const;
   };
   struct Mappable {
     Actor opener;
@@ -62,8 +79,7 @@ class WriteScopes {
 
   std::shared_ptr<const Lineage> FindLineage(uint32_t thread) ABSL_LOCKS_EXCLUDED(mu_);
   std::shared_ptr<const Lineage> FindCached(uint32_t thread) ABSL_LOCKS_EXCLUDED(mu_);
-  // `is_calling` says that the thread still exists.
-  void Add(Actor actor, InodeId file, bool is_calling);
+  std::vector<InodeId> FindMapped(Actor owner, const Lineage& lineage);
   void ForgetSettled(uint64_t handle);
 
   MountedFileSystem& files_;

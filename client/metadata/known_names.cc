@@ -136,6 +136,12 @@ std::vector<InodeId> KnownNames::Ancestry(InodeId inode) const {
   return ancestry;
 }
 
+std::pair<InodeId, std::string> KnownNames::OnlyPlaceOf(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const InodeId parent = OnlyParentOf(inode);
+  return {parent, parent == InodeId() ? "" : places_.at(inode).name};
+}
+
 std::string KnownNames::PathOf(InodeId inode) const {
   absl::MutexLock lock(&mu_);
   std::string path;

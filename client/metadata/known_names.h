@@ -36,6 +36,8 @@ class KnownNames {
 
   // Returns the inode and its known ancestors. The last is kRootInode if all are known.
   std::vector<InodeId> Ancestry(InodeId inode) const;
+  // Returns the parent and the name, or 0 if they are unknown or there are several.
+  std::pair<InodeId, std::string> OnlyPlaceOf(InodeId inode) const;
   // Where an ancestor is unknown, the path begins with its number, as in "<inode 7>/a/b".
   std::string PathOf(InodeId inode) const;
   size_t size() const;

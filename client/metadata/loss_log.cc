@@ -146,11 +146,16 @@ LostFiles LossLog::ListOf(const WrittenFiles& files) const {
   LostFiles lost;
   for (auto it = losses_.upper_bound(files.last_earlier_loss); it != losses_.end(); ++it) {
     const InodeId inode = it->second.ancestry.front();
-    if (files.includes_all || inode == InodeId() || std::ranges::binary_search(files.inodes, inode))
-      Count(it->second, lost);
+    if (inode == InodeId() || IsAmong(files, inode)) Count(it->second, lost);
   }
   if (lost.count > 0 || newest_of_changes_ <= files.last_earlier_loss) return lost;
   return {1, ChangesWereLost(), {}};
+}
+
+bool LossLog::IsAmong(const WrittenFiles& files, InodeId file) const {
+  const auto is_listed = [&](InodeId id) { return std::ranges::binary_search(files.inodes, id); };
+  return files.includes_all || is_listed(file) ||
+         (files.has_trees && std::ranges::any_of(names_->Ancestry(file), is_listed));
 }
 
 bool LossLog::MayHaveLost(InodeId file) const {

@@ -55,6 +55,7 @@ class LossLog {
   LostFiles PeekBelow(uint32_t uid, InodeId inode) const;
   // Lost changes of names count for every set of files.
   LostFiles ListOf(const WrittenFiles& files) const;
+  bool IsAmong(const WrittenFiles& files, InodeId file) const;
   bool MayHaveLost(InodeId file) const;
   uint64_t newest() const;
 

@@ -66,8 +66,12 @@ WriteScopes& ScopesOf(fuse_req_t request) {
   return request->mount.scopes;
 }
 
+Identity CallerOf(fuse_req_t request) {
+  return {.uid = request->uid};
+}
+
 Result<Identity> IdentifyCommandCaller(fuse_req_t request) {
-  return Identity{.uid = request->uid};
+  return CallerOf(request);
 }
 
 Result<CoveredInodes> FindCoveredInodes(fuse_req_t /*request*/, const Identity& /*who*/) {

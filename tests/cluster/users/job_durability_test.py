@@ -50,6 +50,44 @@ def after_a_power_cut_exactly_the_jobs_with_losses_fail():
         script_as(c, BEN, "cairn lock run later -- true", point)
 
 
+def a_loss_counts_however_the_file_has_become_output():
+    def locked(script):
+        return f"cairn lock run lock -- sh -ec '{script}'"
+
+    def in_python(before, inside):
+        return (f"python3 -c 'import cairn, mmap, os, subprocess\n{before}\n"
+                f'with cairn.durable("."): {inside}; os.system("{pause}")' + "'")
+
+    pause = "echo; cat"
+    scripts = [
+        locked(f"{WRITE}; {pause}; cp out copy; rm out"),
+        f"{WRITE}; " + locked(f"mv out done; {pause}"),
+        f"mkdir d; (cd d; {WRITE}); " + locked(f"mv d done; {pause}"),
+        f"{WRITE}; mkdir d; cairn txn --no-sync --rename out d/out; {pause}; cairn freeze d",
+        f"{WRITE}; mkdir d; ln out d; rm out; {pause}; cairn txn --rename d done",
+        f"mkdir d; (cd d; {WRITE}); cp -al d copy; {pause}; cairn txn --rename d done",
+        in_python("", f'subprocess.getoutput("(sleep 0.5; {WRITE}) &")'),
+        "truncate -s 1M out; " + in_python(
+            'pages = mmap.mmap(os.open("out", os.O_RDWR), 0)\n'
+            "if os.fork(): exit(os.wait()[1] >> 8)",
+            "pages.write(os.urandom(9000)); pages.close()")]
+    with booted_machine() as machine, extra_mount(machine.cluster, "rw") as (point, _), \
+            contextlib.ExitStack() as stack:
+        c = machine.cluster
+        install_for_all(c)
+        point.chmod(0o777)
+        jobs = [stack.enter_context(started_as(c, ADA + n, f"mkdir {n}; cd {n}; {script}", point))
+                for n, script in enumerate(scripts)]
+        for job in jobs:
+            assert job.stdout.readline() == "\n", job.communicate()
+        script_as(c, 0, "find . -type f -exec cat {} + >/dev/null")
+        machine.cut_power([])
+        machine.boot()
+        errors = [job.communicate(timeout=120)[1] for job in jobs]
+        missed = [(job.args[-1], text) for job, text in zip(jobs, errors) if job.returncode != 1]
+        assert not missed, missed
+
+
 def unreachable_files_hold_up_only_what_depends_on_them():
     with shared_host(chunkservers=3, copies=3) as c, extra_mount(c, "timeout=10s") as (point, _):
         script_as(c, ADA, f"mkdir scratch; {WRITE}; sync out; echo '{WRITE}' >work; sync .")
@@ -69,4 +107,5 @@ def unreachable_files_hold_up_only_what_depends_on_them():
 
 if __name__ == "__main__":
     main(after_a_power_cut_exactly_the_jobs_with_losses_fail,
+         a_loss_counts_however_the_file_has_become_output,
          unreachable_files_hold_up_only_what_depends_on_them)
