@@ -26,6 +26,7 @@ namespace {
 using EndCause = CommandEnd::Cause;
 
 constexpr Duration kCleanUpTime = std::chrono::seconds(90);  // The default of systemd.
+constexpr Duration kFiltersStartWithin = std::chrono::milliseconds(20);
 // systemd signals one process after the other.
 constexpr Duration kSignalsArriveWithin = std::chrono::milliseconds(100);
 
@@ -94,7 +95,8 @@ class CommandWatch {
 
   // After a stop signal, a shell ends at once while the programs that it has started clean up.
   EndCause AwaitCleanUp(const GroupWitness& witness) {
-    if (!ReapChildren() || (!is_stopping_ && witness.stop_signal() == 0)) return EndCause::kExited;
+    if (!ReapChildren()) return EndCause::kExited;
+    if (!is_stopping_ && witness.stop_signal() == 0) return AwaitFilters();
     std::this_thread::sleep_for(kSignalsArriveWithin);
     std::set<pid_t> asked;
     for (const Deadline end = Deadline::After(kCleanUpTime); ReapChildren() && !end.Passed();) {
@@ -105,6 +107,17 @@ class CommandWatch {
   }
 
  private:
+  // Their output is a part of the command's, so cutting it short is a failure.
+  EndCause AwaitFilters() {
+    std::this_thread::sleep_for(kFiltersStartWithin);
+    for (const Deadline end = Deadline::After(kCleanUpTime);
+         ReapChildren() && KillChildrenExceptFilters();) {
+      if (end.Passed()) return EndCause::kTimedOut;
+      if (const std::optional<EndCause> cause = Wait()) return *cause;
+    }
+    return EndCause::kExited;
+  }
+
   // Returns a cause if all processes must be killed now.
   std::optional<EndCause> Wait() {
     if (command_.timeout && command_.timeout->Passed()) return EndCause::kTimedOut;
@@ -201,8 +214,9 @@ HeldSignals::HeldSignals() {
     ::sigaction(number, nullptr, &action);
     if (action.sa_handler != SIG_IGN) ::sigaddset(&held, number);
   }
-  ::pthread_sigmask(SIG_BLOCK, &held, &before_);
   pending_ = Descriptor(::signalfd(-1, &held, SFD_CLOEXEC | SFD_NONBLOCK));
+  ::sigaddset(&held, kEndAfterCommandSignal);
+  ::pthread_sigmask(SIG_BLOCK, &held, &before_);
 }
 
 HeldSignals::~HeldSignals() {

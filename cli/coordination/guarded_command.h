@@ -20,6 +20,9 @@ inline constexpr Duration kLockCheckInterval = std::chrono::seconds(1);
 // A silent mount keeps its session for 30 s, so the command ends before its lock can pass on.
 inline constexpr Duration kLongestUnconfirmedLock = std::chrono::seconds(25);
 
+// HeldSignals never returns this one, so it ends a worker between two jobs.
+inline constexpr int kEndAfterCommandSignal = SIGVTALRM;
+
 // While it lives, the signals that would end this process wait until Take() returns them. Those
 // that nobody has taken are delivered at its end. Confined to the main thread.
 class HeldSignals {

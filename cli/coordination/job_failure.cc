@@ -68,10 +68,13 @@ Result<ExitCode> RunQueueDead(const DeadLetterOptions& options, const Console& c
   }
   if (error && error != std::errc::no_such_file_or_directory)
     return Fail(Status::FromErrno(error.value(), Printable(directory.string())));
+  Json letters = Json::array();
   for (const std::filesystem::path& job : jobs) {
-    const Json letter = LoadDeadLetter(job);
-    options.json ? PrintJson(letter, console) : PrintDeadLetter(letter, console);
+    options.json ? letters.push_back(LoadDeadLetter(job))
+                 : PrintDeadLetter(LoadDeadLetter(job), console);
   }
+  if (options.json) PrintJson({{"dead", letters}}, console);
+  if (!options.json && jobs.empty()) console.out << "no dead letters\n";
   return ExitCode::kOk;
 }
 
@@ -96,7 +99,7 @@ void AddQueueDeadVerb(CLI::App& queue, Action& chosen) {
   CLI::App& verb = *queue.add_subcommand("dead", "List dead letters, and why they failed");
   auto options = std::make_shared<DeadLetterOptions>();
   verb.add_option("directory", options->path, "A queue")->required();
-  verb.add_flag("--json", options->json, "A line of JSON for each job");
+  verb.add_flag("--json", options->json, "Answer in JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunQueueDead(*options, console); };
   });

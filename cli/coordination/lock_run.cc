@@ -157,7 +157,9 @@ Result<ExitCode> RunLockRun(const LockRunOptions& options, const Console& consol
   RETURN_IF_ERROR(file);
   AwaitHolderOfRemovedFile(file->get(), options.path);
   ASSIGN_OR_RETURN(const WriteScope scope,
-                   WriteScope::Begin(file->get(), mount_point, options.sync_mount));
+                   options.no_sync
+                       ? WriteScope()
+                       : WriteScope::Begin(file->get(), mount_point, options.sync_mount));
   return RunUnderLock(options, file->get(), scope, console);
 }
 

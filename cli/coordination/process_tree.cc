@@ -87,6 +87,24 @@ void EndAllDescendants() {
   }
 }
 
+bool KillChildrenExceptFilters() {
+  const auto input_of = [](pid_t process) {
+    std::error_code error;
+    return std::filesystem::read_symlink(fmt::format("/proc/{}/fd/0", process), error).string();
+  };
+  const std::multimap<pid_t, pid_t> children = ReadChildrenByParent();
+  const auto [first, last] = children.equal_range(::getpid());
+  bool has_filter = false;
+  for (auto child = first; child != last; ++child) {
+    const std::string input = input_of(child->second);
+    const bool is_filter = input.starts_with("pipe:") && input != input_of(::getpid()) &&
+                           ::getsid(child->second) == ::getsid(0);
+    if (!is_filter) ::kill(child->second, SIGKILL);
+    has_filter |= is_filter;
+  }
+  return has_filter;
+}
+
 int PendingStopSignal(pid_t process) {
   for (const int number : {SIGTERM, SIGINT, SIGHUP, SIGQUIT}) {
     if (MaskHasSignal(process, "ShdPnd", number) && !MaskHasSignal(process, "SigIgn", number))

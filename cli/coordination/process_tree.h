@@ -16,6 +16,10 @@ bool ReapChildren();
 // Kills them, and returns when the last one is gone.
 void EndAllDescendants();
 
+// Kills the children, except those that read from a pipe other than this process's own input. Such
+// a filter, as in `tee >(gzip >out)`, ends by itself. Returns whether there is one.
+bool KillChildrenExceptFilters();
+
 // Returns SIGTERM, SIGINT, SIGHUP or SIGQUIT if it is pending for the process, or 0.
 int PendingStopSignal(pid_t process);
 

@@ -153,7 +153,9 @@ class QueueWorker {
         .timeout = timeout,
         .is_held = [&] { return owner_.IsLocked(path, job.token()); }};
     ASSIGN_OR_RETURN(const WriteScope scope,
-                     WriteScope::Begin(input.get(), owner_.mount_point(), options_.sync_mount));
+                     options_.no_sync ? WriteScope()
+                                      : WriteScope::Begin(input.get(), owner_.mount_point(),
+                                                          options_.sync_mount));
     ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals, witness_));
     is_asked_to_end_ = end.stop_signal != 0;
     RETURN_IF_ERROR(tail.Finish());
@@ -167,8 +169,11 @@ class QueueWorker {
         attempt.code = ExitCode::kFailed;
         return attempt;
       }
-      ASSIGN_OR_RETURN(const bool is_done, Acknowledge(job, output));
-      if (is_done) return attempt;
+      const Result<bool> is_done = Acknowledge(job, output);
+      if (!is_done)
+        return Fail(is_done.error().code(), "job {} cannot be finished: {}", Printable(job.name()),
+                    is_done.error().message());
+      if (*is_done) return attempt;
       attempt.code = ExitCode::kLockLost;
       attempt.failure = "it was no longer this worker's when the command ended";
     } else if (attempt.failure.empty()) {

@@ -48,7 +48,10 @@ Result<ExitCode> RunWorkerProcesses(uint32_t count, const std::function<ExitCode
     }
     int status = 0;
     for (pid_t ended = 0; (ended = ::waitpid(-1, &status, WNOHANG)) > 0;) {
-      if (workers.erase(ended) > 0 && code == 0) code = ShellCodeOf(status);
+      if (workers.erase(ended) == 0 || code != 0) continue;
+      code = ShellCodeOf(status);
+      if (code == 0) continue;
+      for (const pid_t worker : workers) ::kill(worker, kEndAfterCommandSignal);
     }
   }
   // systemd takes death by its own signal for a clean stop, but not this exit code.

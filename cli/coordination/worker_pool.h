@@ -8,8 +8,9 @@
 
 namespace cairn {
 
-// Passes signals on, and returns when all have ended, with the first exit code that is not 0. They
-// are killed with this process. REQUIRES: this process has one thread.
+// Passes signals on, and returns when all have ended, with the first exit code that is not 0. After
+// that one, the others take no further job. They are killed with this process. REQUIRES: this
+// process has one thread.
 Result<ExitCode> RunWorkerProcesses(uint32_t count, const std::function<ExitCode()>& work);
 
 }  // namespace cairn

@@ -22,6 +22,7 @@ class Worker:
         self.place = place  # The queue's path from there.
         self.process = os.getpid()
         self.token = 0  # That of its job.
+        self.revoked_token = 0  # Another thread has given this job back.
 
     def give_back(self) -> None:
         self.token = 0
@@ -62,7 +63,7 @@ class Job:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if not self._is_held():
+        if not self._is_held() and self._worker.revoked_token != self.token:
             return
         if kind is None:
             return self.acknowledge()

@@ -91,6 +91,8 @@ class Queue:
         self._worker().queue.close()
         for reference in self._workers.valuerefs():
             if worker := reference():
+                if worker is not self._worker():
+                    worker.revoked_token = worker.token
                 worker.give_back()
 
     def put(self, data: bytes | str, name: str | None = None) -> str:

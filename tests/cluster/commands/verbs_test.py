@@ -72,6 +72,7 @@ txn -C {mount} --if-exists note --mkdir set --rename note set/note
 queue create {mount}/jobs
 queue put {mount}/jobs hello
 queue ls {mount}/jobs
+queue dead {mount}/jobs
 queue work {mount}/jobs --once true
 snapshot create {mount}/set one
 snapshot schedule {mount}/jobs --every 1h --keep 24h,7d

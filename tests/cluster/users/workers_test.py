@@ -39,6 +39,13 @@ def a_program_below_a_shell_gets_one_signal_and_time_to_clean_up():
             assert not is_running(program)
 
 
+def a_filter_finishes_before_its_job_is_done():
+    with shared_host() as c:
+        script_as(c, ADA, """cairn queue create q; cairn queue put q text
+            cairn queue work q --once -- bash -c 'sleep 999 | cat & tee >(sleep 1; cat >out)'""")
+        assert (c.mount / "out").read_text() == "text"
+
+
 def waiting_commands_stop_and_end_at_once():
     with shared_host() as c:
         script_as(c, 0, "cairn queue create q; cairn queue put q x")
@@ -86,16 +93,16 @@ def jobs_run_side_by_side_and_dead_letters_say_why():
             assert len(passed_on.split()) == (9999 if name == "exit" else 0)
             wait_until((c.mount / "q/.dead" / name).exists, 20, "the dead letter")
         listed = script_as(c, ADA, "cairn queue dead q --json").stdout
-        failed, raised, slow = map(json.loads, listed.splitlines())
+        failed, raised, slow = json.loads(listed)["dead"]
         assert (failed["exit_code"], failed["host"]) == (3, socket.gethostname())
         assert failed["output"].endswith("\n9999\n") and "division by zero" in raised["output"]
         assert slow["output"] == "hm\n", slow
         assert "exit code 3" in script_as(c, ADA, "cairn queue dead q").stdout
         script_as(c, ADA, "cairn queue put q x")
-        assert "No space" in refusal_of(c, BEN, "cairn queue work q --once -- cat >/dev/full")
+        assert "No space" in refusal_of(c, BEN, "cairn queue work q -j 2 -- cat >/dev/full")
 
 
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
-         jobs_run_side_by_side_and_dead_letters_say_why)
+         a_filter_finishes_before_its_job_is_done, jobs_run_side_by_side_and_dead_letters_say_why)
