@@ -13,6 +13,8 @@ namespace cairn {
 namespace {
 
 constexpr Duration kLookEvery = std::chrono::milliseconds(200);
+// A chunkserver has a smaller reserve, so it accepts writes again before the metaserver does.
+constexpr Duration kDataDiskCountsAsFullFor = std::chrono::seconds(5);
 
 bool StoresAcceptedWrites(const v1::Command& command) {
   if (command.has_commit_write()) return !TellsOnlyOfReading(command.commit_write());
@@ -70,9 +72,24 @@ Status DiskReserve::Admit(const v1::Command& command) {
   if (IsNeededToReadOrFree(command) && space.available_bytes >= reserve / 3) return OkStatus();
   const uint64_t needed = need == RoomNeeded::kAddsRows ? reserve : reserve / 2;
   if (space.available_bytes >= needed && !IsGivenUp()) return OkStatus();
-  return Status::Error(ErrorCode::kNoSpace,
+  return Status::Error(AwaitsDataDisk() ? ErrorCode::kBusy : ErrorCode::kNoSpace,
                        "the metaserver's disk is full: the {} bytes left are reserved",
                        space.available_bytes);
+}
+
+void DiskReserve::OnFullDataDisk() {
+  absl::MutexLock lock(&mu_);
+  data_disk_full_until_ = SystemClock().Now() + kDataDiskCountsAsFullFor;
+}
+
+void DiskReserve::SetExpectsDataSpace(bool expects) {
+  absl::MutexLock lock(&mu_);
+  expects_data_space_ = expects;
+}
+
+bool DiskReserve::AwaitsDataDisk() {
+  absl::MutexLock lock(&mu_);
+  return expects_data_space_ && SystemClock().Now() < data_disk_full_until_;
 }
 
 bool DiskReserve::AdmitsNewWrites() {

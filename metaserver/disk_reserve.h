@@ -33,8 +33,14 @@ class DiskReserve {
   // With what the state may still grow by as the room that is available. Total 0: not known.
   DiskSpace Writable();
 
+  // A chunkserver may share the disk. While a full data disk is about to get space, Admit()
+  // returns kBusy instead of kNoSpace, so that a new file waits for a purge as a write does.
+  void OnFullDataDisk();
+  void SetExpectsDataSpace(bool expects);
+
  private:
   DiskSpace Space();
+  bool AwaitsDataDisk();
   bool IsGivenUp() const { return ballast_ != nullptr && ballast_->is_given_up(); }
 
   const std::function<Result<DiskSpace>()> look_;
@@ -42,6 +48,8 @@ class DiskReserve {
   absl::Mutex mu_;
   BootTime next_look_ ABSL_GUARDED_BY(mu_){};
   DiskSpace space_ ABSL_GUARDED_BY(mu_);
+  BootTime data_disk_full_until_ ABSL_GUARDED_BY(mu_){};
+  bool expects_data_space_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 }  // namespace cairn

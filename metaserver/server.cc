@@ -514,12 +514,18 @@ void RunningMetaserver::MakeBooks() {
   books_->Register(services_);
   const auto shortage = [this] {
     const auto map = maps_->Get();
-    return map ? FindShortage(**map, *registry_) : SpaceShortage();
+    const SpaceShortage found = map ? FindShortage(**map, *registry_) : SpaceShortage();
+    if (found.urgent_bytes > 0 || found.free_bytes < found.least_free_bytes)
+      reserve_->OnFullDataDisk();
+    return found;
   };
-  trash_ = std::make_unique<TrashPurger>(TrashPurger::Parts{
-      *state_, clock_, shortage, [this] { return reserve_->Writable(); },
-      [this](std::optional<uint64_t> bytes) { registry_->SetRoomInTrash(bytes); },
-      &retained_->trash_shares(), [this] { retained_->RecountTrashSoon(); }});
+  trash_ = std::make_unique<TrashPurger>(
+      TrashPurger::Parts{*state_, clock_, shortage, [this] { return reserve_->Writable(); },
+                         [this](std::optional<uint64_t> bytes) {
+                           registry_->SetRoomInTrash(bytes);
+                           reserve_->SetExpectsDataSpace(bytes.has_value());
+                         },
+                         &retained_->trash_shares(), [this] { retained_->RecountTrashSoon(); }});
   RegisterQuotaAdmin(services_,
                      {state_.get(), &metadata_->proposer(), leases_.get(), notices_.get()});
   metadata_->feed().SetLeaderQuery([this](const auto& done) { AskLeaderForRevision(done); });

@@ -51,6 +51,16 @@ TEST(DiskReserveTest, BelowTheReserveNewNamesAreRefusedFirst) {
   EXPECT_FALSE(With(127).AdmitsNewWrites());
 }
 
+TEST(DiskReserveTest, NewNamesWaitWhileAFullDataDiskIsPurged) {
+  DiskReserve reserve = With(100);
+  reserve.SetExpectsDataSpace(true);
+  EXPECT_THAT(reserve.Admit(Create()), StatusIs(ErrorCode::kNoSpace));
+  reserve.OnFullDataDisk();
+  EXPECT_THAT(reserve.Admit(Create()), StatusIs(ErrorCode::kBusy));
+  reserve.SetExpectsDataSpace(false);
+  EXPECT_THAT(reserve.Admit(Create()), StatusIs(ErrorCode::kNoSpace));
+}
+
 TEST(DiskReserveTest, AcceptedWritesAreStoredOrWait) {
   const v1::Command chunks =
       Make([](auto& command) { command.mutable_extend()->mutable_chunks(); });

@@ -204,6 +204,17 @@ def take_all_but(disk, percent):
         os.posix_fallocate(file.fileno(), file.tell(), more)
 
 
+def a_new_file_waits_for_the_space_of_a_disk_that_the_metaserver_shares():
+    with small_disk("2400m"), cluster(**SMALL) as c:
+        file = os.open(c.mount / "all", os.O_CREAT | os.O_WRONLY)
+        write_until_full(file)
+        os.close(file)
+        take_all_but(c.root, 3)
+        wait_until(lambda: {"META_FULL", "FULL"} <= c.health_codes(), 30, "both to be full")
+        (c.mount / "all").unlink()
+        fill(c.mount / "again", 32)
+
+
 def assert_large_files_stay(c, names):
     """An entry that expires shows that the leader has looked at the disks for so long."""
     trash("set", c.mount, "--keep", "5s")
@@ -415,6 +426,7 @@ def the_trash_outlasts_a_restore_of_the_metadata():
 if __name__ == "__main__":
     main(a_removed_tree_comes_back_and_the_manual_is_true, a_large_tree_equals_the_original,
          removing_costs_no_more_and_the_purge_outruns_it, fill_remove_fill_meets_no_enospc,
+         a_new_file_waits_for_the_space_of_a_disk_that_the_metaserver_shares,
          other_data_on_a_disk_costs_the_trash_only_what_writes_need,
          a_full_metaserver_removes_and_keeps_nothing, users_see_restore_and_empty_only_their_own,
          a_client_sees_only_its_export_and_gets_back_what_was_still_buffered,
