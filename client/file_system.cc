@@ -22,6 +22,7 @@
 #include "client/metadata/quota_calls.h"
 #include "client/metadata/transactions.h"
 #include "client/metadata_operations.h"
+#include "client/moved_files.h"
 #include "client/range_operations.h"
 #include "client/unleased/feed_lag.h"
 #include "client/unleased/unleased_names.h"
@@ -297,10 +298,11 @@ class Mount final : public MountedFileSystem {
     return write_back_.SyncWritten(files, timeout);
   }
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId inode, Duration timeout) override {
-    const auto look_up = [&](InodeId parent, std::string_view name) {
-      return metadata_operations_.Lookup(who, parent, name);
-    };
-    return write_back_.SyncAtOrBelow(inode, write_back_.FindMoved(who.uid, look_up), timeout);
+    WrittenFiles moved{{}, LastLoss()};
+    const std::vector<InodeId> unsynced = write_back_.ListUnsynced();
+    MovedFileSearch search(*this, session_.names(), who);
+    moved.inodes = search.Run(inode, unsynced, session_.losses().ListFiles());
+    return write_back_.SyncAtOrBelow(inode, moved, timeout);
   }
   uint64_t LastLoss() override { return session_.losses().newest(); }
   bool IsSettled(InodeId inode) override { return write_back_.IsSettled(inode); }

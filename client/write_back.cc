@@ -118,31 +118,13 @@ Result<LostFiles> WriteBack::SyncWritten(const WrittenFiles& files, Duration tim
   return mount_.session.losses().ListOf(files);
 }
 
-// Transactions and other mounts rename files without this one's knowledge.
-WrittenFiles WriteBack::FindMoved(
-    uint32_t uid, const std::function<Result<Entry>(InodeId, std::string_view)>& look_up) const {
-  const KnownNames& names = mount_.session.names();
-  absl::flat_hash_map<InodeId, bool> known{{kRootInode, false}};
-  bool is_unanswered = false;
-  const auto has_moved = [&](InodeId inode) {
-    if (const auto found = known.find(inode); found != known.end()) return found->second;
-    const auto [parent, name] = names.OnlyPlaceOf(inode);
-    if (parent == InodeId() || is_unanswered) return true;
-    const Result<Entry> now = look_up(parent, name);
-    const ErrorCode code = internal::StatusOf(now).code();
-    is_unanswered = IsTransient(code);
-    return known[inode] = now ? now->attributes.st_ino != inode.value
-                              : is_unanswered || code == ErrorCode::kNotFound ||
-                                    code == ErrorCode::kStaleHandle;
-  };
-  WrittenFiles moved{{}, mount_.session.losses().newest()};
-  for (const File& file : unsynced_.All()) {
-    if (file.written_by.uid() == uid &&
-        std::ranges::any_of(names.Ancestry(file.writer->id()), has_moved))
-      moved.inodes.push_back(file.writer->id());
+std::vector<InodeId> WriteBack::ListUnsynced() const {
+  std::vector<InodeId> inodes;
+  for (const FileStatePtr& file : mount_.files.Active()) {
+    if (file->writer().NeedsSync() && !file->writer().IsUnlinked()) inodes.push_back(file->id());
   }
-  std::ranges::sort(moved.inodes);
-  return moved;
+  for (const File& file : unsynced_.All()) inodes.push_back(file.writer->id());
+  return inodes;
 }
 
 // A file whose place is uncertain counts for every directory.

@@ -28,9 +28,8 @@ class WriteBack {
   Status SyncAll(Deadline deadline, const FileFilter& filter = EveryFile);
   // Syncs the closed files below the directory. It costs no request if there are none.
   Status SyncBelow(InodeId directory, Duration timeout);
-  // Returns the user's closed files whose known places are outdated or not their only ones.
-  WrittenFiles FindMoved(
-      uint32_t uid, const std::function<Result<Entry>(InodeId, std::string_view)>& look_up) const;
+  // A file may be listed twice.
+  std::vector<InodeId> ListUnsynced() const;
   // These four are as in MountedFileSystem.
   Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout);
   Result<LostFiles> SyncAtOrBelow(InodeId top, const WrittenFiles& moved, Duration timeout);

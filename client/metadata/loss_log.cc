@@ -163,6 +163,14 @@ bool LossLog::MayHaveLost(InodeId file) const {
   return numbers_.contains(file);
 }
 
+std::vector<InodeId> LossLog::ListFiles() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<InodeId> files;
+  files.reserve(numbers_.size());
+  for (const auto& [inode, number] : numbers_) files.push_back(inode);
+  return files;
+}
+
 uint64_t LossLog::newest() const {
   absl::MutexLock lock(&mu_);
   return newest_;

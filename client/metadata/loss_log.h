@@ -57,6 +57,7 @@ class LossLog {
   LostFiles ListOf(const WrittenFiles& files) const;
   bool IsAmong(const WrittenFiles& files, InodeId file) const;
   bool MayHaveLost(InodeId file) const;
+  std::vector<InodeId> ListFiles() const;
   uint64_t newest() const;
 
   // Returns the report for the cluster, and the same one until OnReported(). Reports follow each

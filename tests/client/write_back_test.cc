@@ -68,6 +68,18 @@ TEST_F(WriteBackTest, ADirectorySyncCoversTheClosedFilesBelowItAndNoOthers) {
   Close(open);
 }
 
+TEST_F(WriteBackTest, ATreeIsSyncedWithItsLinkedFilesAndWithoutThoseOfOthers) {
+  const InodeId top = Directory(kRootInode, "top");
+  const InodeId inside = Copy(Directory(top, "sub"), "inside");
+  const InodeId outside = Copy(kRootInode, "outside");
+  ASSERT_TRUE(mount_->Link(who_, inside, kRootInode, "first"));
+  ASSERT_TRUE(mount_->Link(who_, outside, kRootInode, "second"));
+  ASSERT_TRUE(mount_->SyncAtOrBelow(who_, top, kPatience));
+  AwaitCommitted();
+  EXPECT_TRUE(IsOnDisk(inside));
+  EXPECT_FALSE(IsOnDisk(outside));
+}
+
 TEST_F(WriteBackTest, AFileThatWasClosedAtTheServerAndReadSinceIsStillSynced) {
   const InodeId file = Copy(kRootInode, "a");
   CloseAtServer();

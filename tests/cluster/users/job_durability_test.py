@@ -65,6 +65,7 @@ def a_loss_counts_however_the_file_has_become_output():
         f"mkdir d; (cd d; {WRITE}); " + locked(f"mv d done; {pause}"),
         f"{WRITE}; mkdir d; cairn txn --no-sync --rename out d/out; {pause}; cairn freeze d",
         f"{WRITE}; mkdir d; ln out d; rm out; {pause}; cairn txn --rename d done",
+        f"{WRITE}; mkdir d; ln out d; cat out >/dev/null; {pause}; sync out || cairn freeze d",
         f"mkdir d; (cd d; {WRITE}); cp -al d copy; {pause}; cairn txn --rename d done",
         in_python("", f'subprocess.getoutput("(sleep 0.5; {WRITE}) &")'),
         "truncate -s 1M out; " + in_python(
