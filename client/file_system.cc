@@ -280,7 +280,10 @@ class Mount final : public MountedFileSystem {
     });
   }
 
-  Status FsyncDirectory(InodeId inode) override;
+  Status FsyncDirectory(InodeId inode) override {
+    return FsyncDirectoryFor(inode, [] { return 0; });
+  }
+  Status FsyncDirectoryFor(InodeId inode, const std::function<uint64_t()>& program) override;
   Status FlushAll(Deadline deadline) override;
   Status WriteBackPages(Deadline deadline) override { return write_back_.WriteLastPages(deadline); }
   Deadline AwaitBacklog(Duration timeout) override { return write_back_.AwaitBacklog(timeout); }
@@ -702,10 +705,11 @@ Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
   return reopener_.CheckNothingLost(file);
 }
 
-Status Mount::FsyncDirectory(InodeId inode) {
+Status Mount::FsyncDirectoryFor(InodeId inode, const std::function<uint64_t()>& program) {
   RETURN_IF_ERROR(write_back_.SyncBelow(inode, options_.timeout));
   Status committed = metadata_operations_.SyncChanges(inode, SessionId());
-  RETURN_IF_ERROR(session_.losses().TakeUntoldBelow(inode));
+  LossLog& losses = session_.losses();
+  if (losses.HasUntold()) RETURN_IF_ERROR(losses.TakeUntoldBelow(inode, program()));
   return committed;
 }
 

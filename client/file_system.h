@@ -344,6 +344,10 @@ class MountedFileSystem {
   // Waits until all changes of names and attributes so far are committed, and until the files below
   // the directory that were written and closed are on disk. Reports a loss among these files once.
   virtual Status FsyncDirectory(InodeId inode) = 0;
+  // Reports the loss once to each program. `program` is called only after a loss.
+  virtual Status FsyncDirectoryFor(InodeId inode, const std::function<uint64_t()>& /*program*/) {
+    return FsyncDirectory(inode);
+  }
   virtual void Release(OpenFilePtr file) = 0;
 
   // Sets the cache to invalidate. Null detaches it, and it is not called after this returns.

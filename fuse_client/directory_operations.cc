@@ -7,6 +7,7 @@
 #include "fuse_client/directory_stream.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
+#include "fuse_client/process_table.h"
 
 namespace cairn::fuse {
 
@@ -39,8 +40,16 @@ void ReleaseDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file
   fuse_reply_err(request, 0);
 }
 
+// SQLite ignores the error of a directory's fsync, so it must not be the only one to get it.
+uint64_t IdentifyProgram(fuse_req_t request) {
+  const fuse_ctx& caller = *fuse_req_ctx(request);
+  const std::optional<ProcessInfo> process = ReadProcessInfo(static_cast<uint32_t>(caller.pid));
+  return std::hash<std::string>()(process ? process->name : "") ^ caller.uid;
+}
+
 void SyncDirectory(fuse_req_t request, fuse_ino_t inode, int, fuse_file_info*) {
-  ReplyStatus(request, FileSystemOf(request).FsyncDirectory(InodeOf(inode)));
+  const auto program = [request] { return IdentifyProgram(request); };
+  ReplyStatus(request, FileSystemOf(request).FsyncDirectoryFor(InodeOf(inode), program));
 }
 
 // Appends one entry to the reply buffer; answers its size, over the room left when it does not fit.

@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kMaxLostPathBytes = 1024;
 constexpr size_t kMaxLossListeners = 1U << 16;
-constexpr uint64_t kDirectorySync = UINT64_MAX;  // This listener is no user.
+constexpr uint64_t kDirectorySync = uint64_t{1} << 63;  // A listener with this bit is no user.
 // The cluster keeps a thousand events, and a full disk can lose writes for hours.
 constexpr Duration kFirstReportPause = std::chrono::seconds(2);
 constexpr Duration kLongestReportPause = std::chrono::minutes(10);
@@ -107,9 +107,9 @@ uint64_t LossLog::Advance(const Listener& listener) {
   return std::exchange(heard_[listener], newest_);
 }
 
-Status LossLog::TakeUntoldBelow(InodeId directory) {
+Status LossLog::TakeUntoldBelow(InodeId directory, uint64_t program) {
   absl::MutexLock lock(&mu_);
-  const uint64_t heard = Advance({kDirectorySync, directory});
+  const uint64_t heard = Advance({kDirectorySync | program, directory});
   for (auto it = losses_.upper_bound(heard); it != losses_.end(); ++it) {
     const Loss& loss = it->second;
     if (untold_.contains(loss.ancestry.front()) && IsBelow(loss, directory)) return loss.error;

@@ -47,8 +47,8 @@ class LossLog {
   // Returns the error of a lost write that no call on the file has returned.
   Status UntoldErrorOf(InodeId file) const;
   bool HasUntold() const;
-  // Returns such an error for the files below the directory, once for each directory.
-  Status TakeUntoldBelow(InodeId directory);
+  // Returns such an error for the files below the directory, once for each directory and program.
+  Status TakeUntoldBelow(InodeId directory, uint64_t program = 0);
   // Returns all losses at or below the inode, once for each user and inode.
   LostFiles TakeBelow(uint32_t uid, InodeId inode);
   // Returns the same, and leaves it for the next call.

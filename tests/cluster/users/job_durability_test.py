@@ -67,6 +67,7 @@ def a_loss_counts_however_the_file_has_become_output():
         f"{WRITE}; mkdir d; ln out d; rm out; {pause}; cairn txn --rename d done",
         f"{WRITE}; mkdir d; ln out d; cat out >/dev/null; {pause}; sync out || cairn freeze d",
         f"mkdir d; (cd d; {WRITE}); cp -al d copy; {pause}; cairn txn --rename d done",
+        f"{WRITE}; {pause}; sqlite3 db 'CREATE TABLE t(n)' || exit 2; sync .",
         in_python("", f'subprocess.getoutput("(sleep 0.5; {WRITE}) &")'),
         "truncate -s 1M out; " + in_python(
             'pages = mmap.mmap(os.open("out", os.O_RDWR), 0)\n'
