@@ -30,6 +30,20 @@ bool ChangesTree(const v1::Command& command) {
   return targets.inode != InodeId() || !targets.entries.empty();
 }
 
+// The model has no trash, whose marks on moved directories only the leader writes and reads.
+RowChanges RowsWithoutTrashMarks(const ReadView& view, std::string_view prefix) {
+  RowChanges rows = RowsOf(view, prefix);
+  if (prefix != schema::kInodePrefix) return rows;
+  for (auto& [key, row] : rows) {
+    v1::InodeRecord record;
+    CAIRN_CHECK(record.ParseFromString(row.value_or("")));
+    record.clear_trash_hidden_from_exports();
+    record.clear_trash_hidden_from_others();
+    row = record.SerializeAsString();
+  }
+  return rows;
+}
+
 }  // namespace
 
 void Oracle::Violate(const std::string& text) {
@@ -182,7 +196,8 @@ void Oracle::CheckBooks() {
 
 void Oracle::CheckEnd() {
   for (const std::string_view prefix : {"i", "d", "x"}) {
-    if (RowsOf(*committed_->View(), prefix) != RowsOf(*history_.back(), prefix)) {
+    if (RowsWithoutTrashMarks(*committed_->View(), prefix) !=
+        RowsWithoutTrashMarks(*history_.back(), prefix)) {
       Violate("the leader's rows differ from what the mounts were told");
     }
   }
