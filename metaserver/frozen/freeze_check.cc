@@ -19,12 +19,18 @@ namespace {
 constexpr size_t kRowsCheckedAtOnce = 2000;
 constexpr size_t kRowLimitGrowth = 4;
 
-// Searches one tree. Each of the two ways returns false if it needs more than `rows` rows.
+// Searches one tree. Returns false if each of its two methods needs more than `rows` rows.
 class ForeignLinkSearch {
  public:
   ForeignLinkSearch(const ReadView& view, InodeId top, uint32_t uid)
       : view_(view), top_(top), uid_(uid) {}
 
+  Result<bool> Run(size_t rows) {
+    const Result<bool> is_finished = ScanAllHardLinks(rows);
+    return is_finished == false ? WalkTree(rows) : is_finished;
+  }
+
+ private:
   Result<bool> WalkTree(size_t rows) {
     std::vector<InodeId> directories{top_};
     const auto look = [&](std::string_view, const v1::DentryRecord& entry) {
@@ -53,7 +59,6 @@ class ForeignLinkSearch {
     return rows > 0;
   }
 
- private:
   void Examine(InodeId inode) { found_ = CheckFile(inode); }
 
   Status CheckFile(InodeId inode) const {
@@ -116,14 +121,17 @@ Result<bool> CheckFreezes(const ReadView& view, const v1::TransactRequest& reque
     RETURN_IF_ERROR(CheckNoBarrierInside(view, request, *top));
     if (IsRoot(request.caller())) continue;
     ForeignLinkSearch search(view, InodeId(top->attributes().inode()), request.caller().uid());
-    Result<bool> is_finished = search.ScanAllHardLinks(rows);
-    if (is_finished == false) is_finished = search.WalkTree(rows);
+    Result<bool> is_finished = search.Run(rows);
     if (is_finished != true) return is_finished;
   }
   return true;
 }
 
 }  // namespace
+
+Status RecheckForeignLinks(const ReadView& view, InodeId top, uint32_t uid) {
+  return internal::StatusOf(ForeignLinkSearch(view, top, uid).Run(kRowsCheckedAtOnce));
+}
 
 // The limit grows, so that the time follows the smaller of the tree and the cluster's hard links.
 void FreezeCheck::Run(const v1::TransactRequest& request,

@@ -12,6 +12,10 @@
 
 namespace cairn {
 
+// Catches a link that was made after FreezeCheck ran, as far as the thread that applies the log can
+// afford to search.
+Status RecheckForeignLinks(const ReadView& view, InodeId top, uint32_t uid);
+
 // Thread-safe.
 class FreezeCheck {
  public:

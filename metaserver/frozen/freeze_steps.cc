@@ -4,7 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "common/printable.h"
+#include "metaserver/frozen/freeze_check.h"
 #include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/transactions/coordination_bug.h"
 #include "metaserver/transactions/steps.h"
@@ -137,6 +139,8 @@ Status RunFreeze(TransactionRun& run, const v1::Step& step, v1::StepResult& resu
     return {ErrorCode::kPermission, "only the owner of the directory may do that"};
   }
   RETURN_IF_ERROR(CheckNotFrozen(run.txn(), top));
+  if (!IsRoot(run.caller()) && run.txn().state().cluster_version() >= kSharedHostsClusterVersion)
+    RETURN_IF_ERROR(RecheckForeignLinks(run.txn(), id, run.caller().uid()));
   v1::FreezeRecord freeze;
   freeze.set_serial(NewFreezeSerial(run.txn()));
   freeze.set_notice_seconds(step.seconds());

@@ -41,6 +41,20 @@ class FrozenTreesTest : public TransactionTest {
   }
 };
 
+TEST_F(FrozenTreesTest, ALinkToAnotherUsersFileThatRacesWithAFreezeIsNoticed) {
+  v1::Step shared = Mkdir("shared");
+  v1::Step file = Put("shared/foreign");
+  shared.set_mode(0777);
+  file.set_mode(0666);
+  Run({shared, file});
+  uid_ = 7;
+  Run({Mkdir("shared/own"), Mkdir("shared/own/d")});
+  const CallPtr link = Begin(
+      v1::FILES_TRANSACT, RequestOf({From(v1::Step::LINK, "shared/foreign", "shared/own/d/link")}));
+  EXPECT_EQ(Try({Do(v1::Step::FREEZE, "shared/own", 10)}), Code::kPermission);
+  EXPECT_TRUE(AnswerTo(link));
+}
+
 TEST_F(FrozenTreesTest, RuleF1NoStepChangesAFrozenTreeNotEvenThroughAHardLink) {
   EXPECT_TRUE(Run({Freeze()}).is_frozen());
   for (const v1::Step& step :
