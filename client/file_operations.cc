@@ -203,7 +203,9 @@ Result<FileOperations::Opened> FileOperations::SendOpen(MetadataClient& metadata
     ASSIGN_OR_RETURN(reply,
                      metadata.ChangeInAnySession<v1::EntryResponse>(v1::METADATA_OPEN, request));
     if (frees) mount_.near_full.NoteRelease();
+    if ((flags & O_TRUNC) != 0) mount_.files.OnEmptied(inode);
     if (truncated == nullptr) return OkStatus();
+    truncated->writer().OnEmptied();
     truncated->writer().LearnOwnChange(reply.first);
     truncated->pages()->AwaitRaisedSize();
     return OkStatus();
@@ -329,8 +331,7 @@ void FileOperations::BeforeSessionLoss(SessionId session) {
   for (const std::shared_ptr<FileWriter>& file : mount_.files.Dirty()) {
     if (file->session() != session) continue;
     loses_writes = true;
-    if (file->IsUnlinked()) continue;
-    mount_.session.losses().RecordWrite(file->id(), v1::MountLoss::CAUSE_SESSION_LOST, dropped);
+    file->OnBufferDropped(v1::MountLoss::CAUSE_SESSION_LOST, dropped);
   }
   if (loses_writes) mount_.metadata.delegation().OnWritesLost(session);
 }

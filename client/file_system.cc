@@ -22,8 +22,8 @@
 #include "client/metadata/quota_calls.h"
 #include "client/metadata/transactions.h"
 #include "client/metadata_operations.h"
-#include "client/moved_files.h"
 #include "client/range_operations.h"
+#include "client/selective_sync.h"
 #include "client/unleased/feed_lag.h"
 #include "client/unleased/unleased_names.h"
 #include "client/unleased/unleased_opens.h"
@@ -33,6 +33,7 @@
 #include "common/hash.h"
 #include "common/host_memory.h"
 #include "common/logging.h"
+#include "common/printable.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -45,6 +46,7 @@ constexpr Duration kTokenRenewalTimeout = std::chrono::seconds(10);
 constexpr Duration kReportOpenTimeout = std::chrono::seconds(1);  // Then the recall is repeated.
 // An unmount spends at most so long on each of these.
 constexpr Duration kAccessTimesTimeout = std::chrono::seconds(2);
+constexpr Duration kLastMarksTimeout = std::chrono::seconds(1);
 constexpr Duration kCloseSessionTimeout = std::chrono::seconds(5);
 
 bool Lags(const MountOptions& options) {
@@ -290,7 +292,11 @@ class Mount final : public MountedFileSystem {
   bool HasWrittenWithin(Duration time) override {
     return clock_.Now() - chunks_.scheduler().last_acknowledged() < time;
   }
-  Status SyncAll(Deadline deadline) override { return write_back_.SyncAll(deadline); }
+  Status SyncAll(Deadline deadline) override {
+    RETURN_IF_ERROR(write_back_.SyncAll(deadline));
+    (void)incomplete_.StoreMarks(deadline).ok();  // The caller reports the losses in any case.
+    return OkStatus();
+  }
   LostFiles TakeLosses(uint32_t uid, InodeId inode) override {
     return session_.losses().TakeBelow(uid, inode);
   }
@@ -298,14 +304,23 @@ class Mount final : public MountedFileSystem {
     return session_.losses().PeekBelow(uid, inode);
   }
   Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout) override {
-    return write_back_.SyncWritten(files, timeout);
+    return selective_.SyncWritten(files, timeout);
   }
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId inode, Duration timeout) override {
-    WrittenFiles moved{{}, LastLoss()};
-    const std::vector<InodeId> unsynced = write_back_.ListUnsynced();
-    MovedFileSearch search(*this, session_.names(), who);
-    moved.inodes = search.Run(inode, unsynced, session_.losses().ListFiles());
-    return write_back_.SyncAtOrBelow(inode, moved, timeout);
+    return selective_.SyncAtOrBelow(who, inode, timeout);
+  }
+  Status AcceptIncomplete(const Identity& who, InodeId inode) override {
+    return incomplete_.Accept(ForClusterVersion(who), inode);
+  }
+  Status SyncIfUnnamed(const OpenFilePtr& file) override {
+    if (file->session == kUnleased) return OkStatus();
+    return SelectiveSync::SyncIfUnnamed(FileHandle::Of(reopener_.Newest(file)).writer());
+  }
+  std::vector<InodeId> ListUnconfirmed(const WrittenFiles& files) override {
+    return selective_.ListUnconfirmed(files);
+  }
+  std::string DescribePath(InodeId inode) override {
+    return Printable(session_.names().PathOf(inode));
   }
   uint64_t LastLoss() override { return session_.losses().newest(); }
   bool IsSettled(InodeId inode) override { return write_back_.IsSettled(inode); }
@@ -456,6 +471,8 @@ class Mount final : public MountedFileSystem {
   FileOperations file_operations_{parts_, metadata_operations_};
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
   WriteBack write_back_{parts_, unsynced_, file_operations_};
+  IncompleteFiles incomplete_{parts_, *this};
+  SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, command_timeout_};
   FileCalls file_calls_{leader_, session_, delegation_, command_timeout_};
@@ -706,7 +723,7 @@ Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
 }
 
 Status Mount::FsyncDirectoryFor(InodeId inode, const std::function<uint64_t()>& program) {
-  RETURN_IF_ERROR(write_back_.SyncBelow(inode, options_.timeout));
+  RETURN_IF_ERROR(selective_.SyncClosedBelow(inode, options_.timeout));
   Status committed = metadata_operations_.SyncChanges(inode, SessionId());
   LossLog& losses = session_.losses();
   if (losses.HasUntold()) RETURN_IF_ERROR(losses.TakeUntoldBelow(inode, program()));
@@ -731,6 +748,7 @@ void Mount::RenewTokensOfOpenFiles() {
 
 // A file that another mount has removed takes room as long as it is open here.
 void Mount::CloseUnusedFiles() {
+  incomplete_.StoreMarksSoon();
   local_.DropStale();
   files_.CloseIdleWithoutLease();
   pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
@@ -741,9 +759,10 @@ void Mount::EndSession() {
   reopener_.Stop();
   const Status dropped(ErrorCode::kIoError, "the mount ended before the servers took the writes");
   for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) {
-    if (!file->NeedsSync()) continue;
-    session_.losses().RecordWrite(file->id(), v1::MountLoss::CAUSE_UNMOUNTED, dropped);
+    if (file->NeedsSync()) file->OnBufferDropped(v1::MountLoss::CAUSE_UNMOUNTED, dropped);
   }
+  incomplete_.Stop();
+  (void)incomplete_.StoreMarks(Deadline::After(std::min(options_.timeout, kLastMarksTimeout))).ok();
   access_times_.CommitAll(Deadline::After(std::min(options_.timeout, kAccessTimesTimeout)));
   locks_.EndWaits();
   delegation_.Stop(Deadline::After(std::min(options_.timeout, kCloseSessionTimeout)));

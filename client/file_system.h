@@ -123,7 +123,8 @@ struct Entry {
   Duration valid{};
   // Lookup sets this for a name that needs no lease. Nothing invalidates it, or the attributes.
   Duration name_valid{};
-  bool is_frozen = false;  // The leader has said so of this directory.
+  bool is_frozen = false;      // The leader has said so of this directory.
+  bool is_incomplete = false;  // The file has lost writes (decision 0062).
 };
 
 // Where a transaction comes from.
@@ -377,7 +378,7 @@ class MountedFileSystem {
   // Returns the same, and leaves it for the next call.
   virtual LostFiles PeekLosses(uint32_t /*uid*/, InodeId /*inode*/) { return {}; }
   // These two wait for no other files. The first returns all losses since the given one, to every
-  // caller. The second returns only those of files that were moved, so TakeLosses() must follow.
+  // caller. The second returns the incomplete files, or else once the losses that have no mark.
   virtual Result<LostFiles> SyncWritten(const WrittenFiles& /*files*/, Duration /*timeout*/) {
     return LostFiles();
   }
@@ -385,6 +386,14 @@ class MountedFileSystem {
                                           Duration /*timeout*/) {
     return LostFiles();
   }
+  // Clears the mark of an incomplete file.
+  virtual Status AcceptIncomplete(const Identity& /*who*/, InodeId /*inode*/) { return OkStatus(); }
+  // Syncs the stored writes of a file without a name, which all other syncs leave out.
+  virtual Status SyncIfUnnamed(const OpenFilePtr& /*file*/) { return OkStatus(); }
+  // Lists those of the files that are not on disk or have lost writes.
+  virtual std::vector<InodeId> ListUnconfirmed(const WrittenFiles& /*files*/) { return {}; }
+  // Returns the printable path in the cluster, as far as the mount knows it.
+  virtual std::string DescribePath(InodeId /*inode*/) { return ""; }
   virtual uint64_t LastLoss() { return 0; }
   // Returns whether the file is closed and on disk, and has lost nothing.
   virtual bool IsSettled(InodeId /*inode*/) { return true; }

@@ -230,6 +230,14 @@ void FileTable::OnUnlinked(InodeId inode) {
   session_->losses().OnRemoved(inode);
 }
 
+void FileTable::OnEmptied(InodeId inode) {
+  (void)TakeUnreportedError(inode).ok();
+  session_->losses().OnToldToProgram(inode);
+  absl::MutexLock lock(&mu_);
+  const FileStatePtr file = FindLocked(inode);
+  file == nullptr ? unsynced_->Forget(inode) : void(file->writer().TakeUnreportedError().ok());
+}
+
 void FileTable::OnRemoved(InodeId inode) {
   absl::MutexLock lock(&mu_);
   page_versions_.Take(SessionId(), inode);

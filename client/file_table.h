@@ -43,6 +43,8 @@ class FileTable {
   void CloseIdleWithoutLease();
   // This mount has removed the file's last name, so its bytes need not reach a disk any more.
   void OnUnlinked(InodeId inode);
+  // The file is being rewritten, so no call on it fails for the loss of its former contents.
+  void OnEmptied(InodeId inode);
   // Forgets a file that has no name and that nobody holds open.
   void OnRemoved(InodeId inode);
 

@@ -49,7 +49,8 @@ Entry EntryOf(const v1::Attributes& attributes, uint64_t blocks) {
   const v1::Time& birth = attributes.birth_time();
   return {.attributes = ToStat(attributes, blocks),
           .birth_time = {birth.seconds(), birth.nanoseconds()},
-          .is_frozen = attributes.frozen_top() != 0};
+          .is_frozen = attributes.frozen_top() != 0,
+          .is_incomplete = attributes.is_incomplete()};
 }
 
 v1::SetAttributesRequest ToRequest(const Identity& who, InodeId inode,

@@ -110,14 +110,6 @@ void WriteBack::HurryIfFew(const std::vector<FileWriterPtr>& files) {
   for (const FileWriterPtr& file : files) mount_.chunks.scheduler().Hurry(file->id());
 }
 
-Result<LostFiles> WriteBack::SyncWritten(const WrittenFiles& files, Duration timeout) {
-  const FileFilter filter = [&](InodeId inode) {
-    return mount_.session.losses().IsAmong(files, inode);
-  };
-  RETURN_IF_ERROR(SyncAll(AwaitBacklog(timeout, filter), filter));
-  return mount_.session.losses().ListOf(files);
-}
-
 std::vector<InodeId> WriteBack::ListUnsynced() const {
   std::vector<InodeId> inodes;
   for (const FileStatePtr& file : mount_.files.Active()) {
@@ -127,18 +119,6 @@ std::vector<InodeId> WriteBack::ListUnsynced() const {
   return inodes;
 }
 
-// A file whose place is uncertain counts for every directory.
-Result<LostFiles> WriteBack::SyncAtOrBelow(InodeId top, const WrittenFiles& moved,
-                                           Duration timeout) {
-  const FileFilter filter = [&](InodeId inode) {
-    const std::vector<InodeId> ancestry = mount_.session.names().Ancestry(inode);
-    return ancestry.back() != kRootInode || std::ranges::count(ancestry, top) > 0 ||
-           std::ranges::binary_search(moved.inodes, inode);
-  };
-  RETURN_IF_ERROR(SyncAll(AwaitBacklog(timeout, filter), filter));
-  return mount_.session.losses().ListOf(moved);
-}
-
 // A file passes through these states in this order.
 bool WriteBack::IsSettled(InodeId inode) const {
   const FileStatePtr file = mount_.files.Find(inode);
@@ -146,8 +126,7 @@ bool WriteBack::IsSettled(InodeId inode) const {
   return !unsynced_.Contains(inode) && !mount_.session.losses().MayHaveLost(inode);
 }
 
-Status WriteBack::SyncBelow(InodeId directory, Duration timeout) {
-  const std::vector<File> files = unsynced_.Below(directory);
+Status WriteBack::SyncClosed(const std::vector<File>& files, Duration timeout) {
   if (files.empty()) return OkStatus();
   std::vector<FileWriterPtr> writers(files.size());
   std::ranges::transform(files, writers.begin(), &File::writer);

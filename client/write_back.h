@@ -17,6 +17,8 @@ namespace cairn::client {
 // A call succeeds when each write is on disk or lost. LossLog tells the two apart. Thread-safe.
 class WriteBack {
  public:
+  using File = UnsyncedFiles::File;
+
   WriteBack(const MountParts& mount, UnsyncedFiles& unsynced, FileOperations& operations)
       : mount_(mount), unsynced_(unsynced), operations_(operations) {}
   void Stop() { pool_.Stop(); }
@@ -26,13 +28,12 @@ class WriteBack {
   Status WriteLastPages(Deadline deadline);
   // Syncs those pages, all files that pass the filter, and the queued changes.
   Status SyncAll(Deadline deadline, const FileFilter& filter = EveryFile);
-  // Syncs the closed files below the directory. It costs no request if there are none.
-  Status SyncBelow(InodeId directory, Duration timeout);
+  Status SyncFiles(const std::vector<File>& files, Deadline deadline);
+  // Like SyncFiles(), but the timeout counts from the last progress.
+  Status SyncClosed(const std::vector<File>& files, Duration timeout);
   // A file may be listed twice.
   std::vector<InodeId> ListUnsynced() const;
-  // These four are as in MountedFileSystem.
-  Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout);
-  Result<LostFiles> SyncAtOrBelow(InodeId top, const WrittenFiles& moved, Duration timeout);
+  // These two are as in MountedFileSystem.
   bool IsSettled(InodeId inode) const;
   Deadline AwaitBacklog(Duration timeout, const FileFilter& filter = EveryFile);
 
@@ -43,8 +44,6 @@ class WriteBack {
   void BeforeFsync(InodeId inode);
 
  private:
-  using File = UnsyncedFiles::File;
-
   std::vector<FileStatePtr> MappableFiles() const;
   void HurryIfFew(const std::vector<FileWriterPtr>& files);
   Deadline AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout,
@@ -52,7 +51,6 @@ class WriteBack {
   Status WritePages(Deadline deadline, const FileFilter& filter);
   // Syncs all files and the queued changes, but leaves the kernel's pages alone.
   Status SyncAccepted(Deadline deadline, const FileFilter& filter);
-  Status SyncFiles(const std::vector<File>& files, Deadline deadline);
   Status TrySyncFiles(const std::vector<File>& files, Deadline deadline);
   // REQUIRES: the writes are committed, and the tokens are valid.
   Status SyncChunks(const std::vector<File>& files, Deadline deadline);

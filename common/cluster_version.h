@@ -45,7 +45,7 @@ inline constexpr uint32_t kInPlaceRestoreClusterVersion = 4;
 // From this version on unused placement groups and pools can be retired.
 inline constexpr uint32_t kRetiredGroupsClusterVersion = 4;
 // From this version on commands respect capabilities, sticky queues and the former places of
-// directories, and the feed records arrivals (decision 0061).
+// directories, the feed records arrivals, and lost writes mark their file (decisions 0061, 0062).
 inline constexpr uint32_t kSharedHostsClusterVersion = 4;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.

@@ -38,11 +38,32 @@ struct SyncAnswer {
 // This attribute syncs only the file, or the files below the directory.
 inline constexpr char kSyncBelowAttribute[] = "system.cairn.sync_below";
 
+// This attribute exists, with an empty value, on a file that has lost writes (decision 0062). It is
+// not listed. Removing it accepts the file as it is.
+inline constexpr char kIncompleteAttribute[] = "system.cairn.incomplete";
+inline constexpr char kIncompleteAdvice[] =
+    "Rewrite or remove them, or keep them with 'cairn sync --accept-incomplete'";
+
+// Text that tells the next attempt of a job which outputs it must not rely on. Only mounts read it.
+// It is kept in the failure record of a queue's job, and in this attribute of a lock file.
+using JobHistory = std::array<char, 1024>;
+inline constexpr char kHistoryAttribute[] = "user.cairn.history";
+inline constexpr char kUnknownHistory[] = "0 0";  // An earlier attempt has left none.
+
+struct ScopeRequest {
+  uint32_t includes_all = 0;  // The writes of all processes count.
+  uint32_t is_queued = 0;     // Every attempt does the same work.
+  JobHistory history{};
+};
+struct ScopeAnswer {
+  SyncAnswer sync;
+  JobHistory history{};
+};
 // These ioctl(2) calls work on any descriptor (decision 0060). From the first on, the mount records
-// which files the calling process and its descendants write, or all processes if the argument is 1.
-// The second syncs those files, and reports their losses since the first.
-inline constexpr unsigned kBeginScopeRequest = _IOW(0xCA, 0x52, uint32_t);
-inline constexpr unsigned kSyncScopeRequest = _IOR(0xCA, 0x53, SyncAnswer);
+// which files the calling process and its descendants write. The second syncs those files, and
+// reports their losses since the first.
+inline constexpr unsigned kBeginScopeRequest = _IOW(0xCA, 0x52, ScopeRequest);
+inline constexpr unsigned kSyncScopeRequest = _IOR(0xCA, 0x53, ScopeAnswer);
 
 // Release 0.2 knows only this ioctl(2) on a directory. It fails as fsync(2) does.
 inline constexpr unsigned kWriteBackRequest = _IO(0xCA, 0x41);

@@ -80,6 +80,8 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
 
 void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
+  if ((file->flags & O_TRUNC) != 0)
+    ScopesOf(request).BeforeRemoval([&] { return files.GetAttributes(InodeOf(inode)); });
   Result<MountedFileSystem::Opened> opened =
       files.Open(CallerOf(request), InodeOf(inode), file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
@@ -101,12 +103,12 @@ Status AdmitPages(fuse_req_t request, size_t size, off_t offset, const fuse_file
 }
 
 void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_file_info* file) {
-  ScopesOf(request).OnRead(InodeOf(inode));
   if (const Status admitted = AdmitPages(request, size, offset, file); !admitted.ok())
     return ReplyStatus(request, admitted);
   Result<std::vector<Payload>> slices =
       FileSystemOf(request).Read(FileOf(file), static_cast<uint64_t>(offset), size);
   if (!slices.has_value()) return ReplyStatus(request, slices.error());
+  ScopesOf(request).OnRead(InodeOf(inode), FileOf(file));
   std::vector<iovec> pieces;
   pieces.reserve(slices->size());
   for (const Payload& slice : *slices) {

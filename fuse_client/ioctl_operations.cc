@@ -32,12 +32,12 @@ bool IsFromRootOrOwner() {
 SyncResult SyncMount(fuse_req_t request, InodeId inode, std::string_view attribute) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
   const Duration timeout = std::min(context.timeout, kLongestWriteBack);
-  const bool is_whole = attribute != kSyncBelowAttribute;
-  const Result<LostFiles> of_moved =
-      is_whole ? LostFiles() : context.files.SyncAtOrBelow(CallerOf(request), inode, timeout);
-  const Status synced = is_whole ? context.files.SyncAll(context.files.AwaitBacklog(timeout))
-                                 : internal::StatusOf(of_moved);
-  if (!synced.ok() && is_whole && context.end != nullptr) context.end->OnSyncFailed();
+  if (attribute == kSyncBelowAttribute) {
+    const Result<LostFiles> lost = context.files.SyncAtOrBelow(CallerOf(request), inode, timeout);
+    return {internal::StatusOf(lost), lost.value_or(LostFiles())};
+  }
+  const Status synced = context.files.SyncAll(context.files.AwaitBacklog(timeout));
+  if (!synced.ok() && context.end != nullptr) context.end->OnSyncFailed();
   if (!synced.ok()) return {synced, {}};
   if (fuse_req_interrupted(request) != 0) return {{ErrorCode::kCancelled, "interrupted"}, {}};
   const uint32_t user = KernelLink::CallingUser();
@@ -45,8 +45,7 @@ SyncResult SyncMount(fuse_req_t request, InodeId inode, std::string_view attribu
   if (context.link != nullptr && inode == context.link->root()) inode = kRootInode;
   if (attribute == kSyncBeforeUnmountAttribute)
     return {synced, context.files.PeekLosses(user, inode)};
-  const LostFiles lost = context.files.TakeLosses(user, inode);
-  return {synced, lost.count > 0 ? lost : *of_moved};
+  return {synced, context.files.TakeLosses(user, inode)};
 }
 
 Status SyncMountOrLoss(fuse_req_t request, InodeId inode) {
@@ -74,24 +73,22 @@ SyncAnswer MakeAnswer(fuse_req_t request, const SyncResult& result, bool with_pa
 }
 
 void BeginScope(fuse_req_t request, const fuse_file_info* file, const void* input) {
-  uint32_t includes_all = 0;
-  std::memcpy(&includes_all, input, sizeof(includes_all));
+  ScopeRequest scope;
+  std::memcpy(&scope, input, sizeof(scope));
+  scope.history.back() = '\0';
   ScopesOf(request).Begin(file->fh, {KernelLink::CallingThread(), KernelLink::CallingUser()},
-                          includes_all != 0);
+                          scope.includes_all != 0, scope.history.data(), scope.is_queued != 0);
   fuse_reply_ioctl(request, 0, nullptr, 0);
 }
 
 void SyncScope(fuse_req_t request, const fuse_file_info* file) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
-  const std::optional<WrittenFiles> written = ScopesOf(request).Collect(file->fh);
-  if (!written) return ReplyStatus(request, {ErrorCode::kInvalidArgument, "no scope has begun"});
-  Result<LostFiles> lost = ScopesOf(request).LossesOfRemoved(file->fh);
-  if (lost->count == 0) {
-    lost = context.files.SyncWritten(*written, std::min(context.timeout, kLongestWriteBack));
-  }
-  const SyncAnswer answer =
-      MakeAnswer(request, {internal::StatusOf(lost), lost.value_or(LostFiles())},
-                 !written->includes_all || IsFromRootOrOwner());
+  const auto outcome =
+      ScopesOf(request).Sync(file->fh, std::min(context.timeout, kLongestWriteBack));
+  if (!outcome) return ReplyStatus(request, {ErrorCode::kInvalidArgument, "no scope has begun"});
+  const SyncResult result{internal::StatusOf(outcome->lost), outcome->lost.value_or(LostFiles())};
+  ScopeAnswer answer{MakeAnswer(request, result, !outcome->includes_all || IsFromRootOrOwner())};
+  outcome->history.copy(answer.history.data(), answer.history.size() - 1);
   fuse_reply_ioctl(request, 0, &answer, sizeof(answer));
 }
 
@@ -117,7 +114,7 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
   if (command == kLockTokenRequest && (flags & FUSE_IOCTL_DIR) == 0) {
     return AnswerLockTokenRequest(request, file);
   }
-  if (command == kBeginScopeRequest && input_size == sizeof(uint32_t))
+  if (command == kBeginScopeRequest && input_size == sizeof(ScopeRequest))
     return BeginScope(request, file, input);
   if (command == kSyncScopeRequest) return SyncScope(request, file);
   if (command != kWriteBackRequest && command != kDurableNamesRequest &&

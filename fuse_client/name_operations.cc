@@ -50,6 +50,8 @@ void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
   const Result<Entry> entry = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
     return files.Lookup(who, InodeOf(parent), name);
   });
+  if (entry)
+    ScopesOf(request).OnLookedUp({KernelLink::CallingThread(), KernelLink::CallingUser()}, *entry);
   KernelNames& names = NamesOf(request);
   if (entry && entry->name_valid > Duration::zero()) {
     return ReplyEntry(request, lookup, entry,

@@ -60,8 +60,19 @@ std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
   const std::string status = ReadProcFile(fmt::format("/proc/{}/status", thread));
   const ProcessIds ids{.process = static_cast<uint32_t>(NumberIn(status, "Tgid", 10)),
                        .parent = static_cast<uint32_t>(NumberIn(status, "PPid", 10)),
-                       .group = static_cast<uint32_t>(NumberIn(status, "NSpgid", 10))};
+                       .group = static_cast<uint32_t>(NumberIn(status, "NSpgid", 10)),
+                       .is_container_shim = status.starts_with("Name:\tcontainerd-shim")};
   return ids.process == 0 ? std::nullopt : std::optional(ids);
+}
+
+std::vector<uint32_t> ListContainerClients() {
+  std::vector<uint32_t> processes = ProcDirectory().ListProcesses();
+  std::erase_if(processes, [](uint32_t process) {
+    const std::string name = ReadProcFile(fmt::format("/proc/{}/comm", process));
+    return name != "docker\n" && name != "docker-compose\n" && name != "nerdctl\n" &&
+           name != "ctr\n";
+  });
+  return processes;
 }
 
 OpenInodes ProcDirectory::OpenInodesOf(uint32_t process) const {

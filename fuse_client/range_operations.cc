@@ -28,7 +28,7 @@ void CopyRange(fuse_req_t request, fuse_ino_t origin, off_t source_offset, fuse_
                                           static_cast<uint64_t>(source_offset), length};
   const Result<uint64_t> copied = FileSystemOf(request).CopyRange(
       fuse_req_ctx(request)->uid, from, FileOf(file), static_cast<uint64_t>(offset));
-  ScopesOf(request).OnRead(InodeOf(origin));
+  ScopesOf(request).OnRead(InodeOf(origin), from.file);
   NoteWritten(request, inode);
   if (!copied.has_value()) return ReplyStatus(request, copied.error());
   fuse_reply_write(request, *copied);

@@ -23,6 +23,23 @@ std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindCached(uint32_t thr
   return is_fresh ? known->second : nullptr;
 }
 
+// Nothing links a container to its `docker run`, so it counts for the ancestors of all such
+// commands.
+std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindContainerStarters() {
+  constexpr uint32_t kCacheKey = UINT32_MAX;  // No thread has this id.
+  if (auto cached = FindCached(kCacheKey)) return cached;
+  const auto starters = std::make_shared<Lineage>();
+  for (uint32_t at : ListContainerClients()) {
+    while (at != 0 && std::ranges::count(starters->processes, at) == 0) {
+      starters->processes.push_back(at);
+      at = read_process_(at).value_or(ProcessIds()).parent;
+    }
+  }
+  starters->read = clock_.Now();
+  const absl::MutexLock lock(&mu_);
+  return lineages_[kCacheKey] = starters;
+}
+
 std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindLineage(uint32_t thread) {
   if (auto cached = FindCached(thread)) return cached;
   const auto lineage = std::make_shared<Lineage>();
@@ -32,12 +49,14 @@ std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindLineage(uint32_t th
     if (const auto above = FindCached(at)) {
       processes.insert(processes.end(), above->processes.begin(), above->processes.end());
       lineage->is_complete = above->is_complete;
+      if (above->starters != nullptr) lineage->starters = FindContainerStarters();
       break;
     }
     const std::optional<ProcessIds> ids = read_process_(at);
     if (!ids) break;
     if (processes.empty()) lineage->group = ids->group;
     processes.push_back(ids->process);
+    if (ids->is_container_shim) lineage->starters = FindContainerStarters();
     at = ids->parent;
     lineage->is_complete = at == 0;
   }
@@ -67,16 +86,24 @@ std::vector<InodeId> WriteScopes::FindMapped(Actor owner, const Lineage& lineage
   return files;
 }
 
-void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all) {
+void WriteScopes::OnScopesChanged() {
+  has_scopes_ = !scopes_.empty();
+  has_retries_ = std::any_of(scopes_.begin(), scopes_.end(),
+                             [](const auto& scope) { return !scope.second.earlier->empty(); });
+}
+
+void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, std::string_view history,
+                        bool is_queued) {
   const std::shared_ptr<const Lineage> lineage = FindLineage(owner.thread);
   Scope scope{.process = lineage->processes.empty() ? 0 : lineage->processes.front(),
               .group = lineage->group,
               .uid = owner.uid,
-              .start = {{}, files_.LastLoss(), includes_all}};
+              .start = {{}, files_.LastLoss(), includes_all},
+              .earlier = std::make_shared<EarlierOutputs>(files_, owner.uid, history, is_queued)};
   {
     const absl::MutexLock lock(&mu_);
     scopes_[handle] = std::move(scope);
-    has_scopes_ = true;
+    OnScopesChanged();
   }
   const std::vector<InodeId> mapped = FindMapped(owner, *lineage);
   const absl::MutexLock lock(&mu_);
@@ -86,9 +113,12 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all) {
 }
 
 // A process whose ancestors cannot be seen counts for all scopes of its user. An orphan has lost
-// them, and counts for those of its process group.
+// them, and counts for those of its process group. A hidden job of root may become any user.
 bool WriteScopes::Scope::Includes(const Lineage& lineage, uint32_t user) const {
   if (std::ranges::count(lineage.processes, process) > 0) return true;
+  if (lineage.starters != nullptr && std::ranges::count(lineage.starters->processes, process) > 0)
+    return true;
+  if (uid == 0 && process == 0 && lineage.processes.empty()) return true;
   const bool is_orphan =
       lineage.group == group && group != 0 && std::ranges::count(lineage.processes, group) == 0;
   return user == uid && (process == 0 || !lineage.is_complete || is_orphan);
@@ -102,7 +132,7 @@ void WriteScopes::OnWritten(Actor writer, InodeId file) {
     const absl::MutexLock lock(&mu_);
     for (auto& [handle, scope] : scopes_) {
       if (!scope.Includes(*lineage, writer.uid)) continue;
-      scope.files[file] = ++writes_;
+      if (scope.files.insert_or_assign(file, ++writes_).second) ++scope.files_written;
       if (scope.files.size() < scope.prune_at) continue;
       scope.prune_at = SIZE_MAX;
       overgrown.push_back(handle);
@@ -155,11 +185,36 @@ void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_u
   }
 }
 
-void WriteScopes::OnRead(InodeId file) {
+void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
+  if (!has_retries_) return;
+  const std::shared_ptr<const Lineage> lineage = FindLineage(caller.thread);
+  std::vector<std::shared_ptr<EarlierOutputs>> retries;
+  {
+    const absl::MutexLock lock(&mu_);
+    for (const auto& [handle, scope] : scopes_) {
+      if (scope.Includes(*lineage, caller.uid) && scope.earlier->MayInclude(entry))
+        retries.push_back(scope.earlier);
+    }
+  }
+  for (const auto& retry : retries) retry->OnLookedUp(entry);
+}
+
+void WriteScopes::OnRead(InodeId file, const OpenFilePtr& handle) {
   if (!has_scopes_) return;
+  bool is_read_back = false;
+  {
+    const absl::MutexLock lock(&mu_);
+    for (auto& [key, scope] : scopes_) {
+      if (!scope.files.contains(file)) continue;
+      scope.read_back.insert(file);
+      is_read_back = true;
+    }
+  }
+  const Status synced = is_read_back ? files_.SyncIfUnnamed(handle) : OkStatus();
+  if (synced.ok() || synced.code() == ErrorCode::kCancelled) return;
   const absl::MutexLock lock(&mu_);
-  for (auto& [handle, scope] : scopes_) {
-    if (scope.files.contains(file)) scope.read_back.insert(file);
+  for (auto& [key, scope] : scopes_) {
+    if (scope.files.contains(file)) scope.of_removed = {1, synced, {"<a temporary file>"}};
   }
 }
 
@@ -189,12 +244,6 @@ void WriteScopes::BeforeRemoval(absl::FunctionRef<Result<Entry>()> look_up) {
   }
 }
 
-LostFiles WriteScopes::LossesOfRemoved(uint64_t handle) {
-  const absl::MutexLock lock(&mu_);
-  const auto scope = scopes_.find(handle);
-  return scope == scopes_.end() ? LostFiles() : scope->second.of_removed;
-}
-
 void WriteScopes::OnOpenedMappable(uint64_t handle, Actor opener, InodeId file) {
   const absl::MutexLock lock(&mu_);
   mappable_[handle] = {opener, file};
@@ -202,7 +251,7 @@ void WriteScopes::OnOpenedMappable(uint64_t handle, Actor opener, InodeId file) 
 
 void WriteScopes::OnReleased(uint64_t handle) {
   const absl::MutexLock lock(&mu_);
-  if (scopes_.erase(handle) > 0) has_scopes_ = !scopes_.empty();
+  if (scopes_.erase(handle) > 0) OnScopesChanged();
   mappable_.erase(handle);
 }
 
@@ -216,6 +265,27 @@ std::optional<WrittenFiles> WriteScopes::Collect(uint64_t handle) {
   for (const auto& [inode, last_write] : scope->second.files) written.inodes.push_back(inode);
   std::ranges::sort(written.inodes);
   return written;
+}
+
+std::optional<WriteScopes::Outcome> WriteScopes::Sync(uint64_t handle, Duration timeout) {
+  std::optional<WrittenFiles> written = Collect(handle);
+  absl::ReleasableMutexLock lock(&mu_);
+  const auto scope = scopes_.find(handle);
+  if (!written || scope == scopes_.end()) return std::nullopt;
+  const std::shared_ptr<EarlierOutputs> earlier = scope->second.earlier;
+  const LostFiles of_removed = scope->second.of_removed;
+  const std::vector<InodeId> relied_on = earlier->Finish(scope->second.files_written);
+  lock.Release();
+  written->inodes.insert(written->inodes.end(), relied_on.begin(), relied_on.end());
+  std::ranges::sort(written->inodes);
+
+  Result<LostFiles> lost = files_.SyncWritten(*written, timeout);
+  const bool is_confirmed = lost && lost->count == 0;
+  if (is_confirmed) lost = of_removed.count > 0 ? of_removed : earlier->FindSkipped();
+  return Outcome{
+      std::move(lost),
+      earlier->Describe(is_confirmed ? std::vector<InodeId>() : files_.ListUnconfirmed(*written)),
+      written->includes_all};
 }
 
 }  // namespace cairn::fuse

@@ -52,6 +52,12 @@ void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t siz
     }
     return ReplyStatus(request, Status(ErrorCode::kNoData, "no write was acknowledged recently"));
   }
+  if (std::string_view(name) == kIncompleteAttribute) {
+    const Result<Entry> entry = FileSystemOf(request).GetAttributes(InodeOf(inode));
+    if (entry && entry->is_incomplete) return ReplyBytes(request, "", size);
+    return ReplyStatus(request,
+                       entry ? Status(ErrorCode::kNoData, "it is complete") : entry.error());
+  }
   if (std::string_view(name) == kAgeAttribute) {
     const Result<Duration> age = FileSystemOf(request).AgeOf(InodeOf(inode));
     if (!age) return ReplyStatus(request, age.error());
@@ -91,6 +97,11 @@ void SetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, const char
 }
 
 void RemoveXattr(fuse_req_t request, fuse_ino_t inode, const char* name) {
+  if (std::string_view(name) == kIncompleteAttribute) {
+    const Result<Identity> caller = IdentifyCommandCaller(request);
+    if (!caller) return ReplyStatus(request, caller.error());
+    return ReplyStatus(request, FileSystemOf(request).AcceptIncomplete(*caller, InodeOf(inode)));
+  }
   const Identity who = CallerOf(request);
   const Status removed = FileSystemOf(request).RemoveXattr(who, InodeOf(inode), name);
   const auto on_pin = [&](const PinnedInode& pin) {

@@ -225,6 +225,8 @@ COVERED_BY = {
     "client/file_state.cc": "tests/client/cache/leases_test.cc",
     "client/file_table.cc": "tests/client/file_system_test.cc",
     "client/moved_files.cc": "tests/client/write_back_test.cc",
+    "client/selective_sync.cc": "tests/client/write_back_test.cc",
+    "client/incomplete_files.cc": "tests/client/write_back_test.cc",
     "client/unsynced_files.cc": "tests/client/write_back_test.cc",
     "client/local_read/local_grant.cc": "tests/client/local_read/local_reads_test.cc",
     "client/local_read/local_page_view.cc": "tests/chunkserver/local/local_page_test.cc",

@@ -56,7 +56,6 @@ int PollMilliseconds(Duration time) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (command.input >= 0) ::dup2(command.input, STDIN_FILENO);
   if (command.tail != nullptr) command.tail->Redirect();
-  if (command.output >= 0) ::dup2(command.output, STDOUT_FILENO);
   if (command.inherited >= 0) ::fcntl(command.inherited, F_SETFD, 0);
   for (const auto& [name, value] : command.environment) {
     ::setenv(name.c_str(), value.c_str(), /*overwrite=*/1);  // NOLINT(concurrency-mt-unsafe)

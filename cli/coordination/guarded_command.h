@@ -49,8 +49,7 @@ class HeldSignals {
 struct GuardedCommand {
   std::vector<std::string> words{};
   std::vector<std::pair<std::string, std::string>> environment{};  // It adds to this process's.
-  int input = -1;  // If they are set, these become standard input and output.
-  int output = -1;
+  int input = -1;              // If it is set, it becomes standard input.
   OutputTail* tail = nullptr;  // RunGuarded() starts it.
   int inherited = -1;          // This one stays open in the command.
   // The lock is known to be held until then, and each good answer of `is_held` moves that on.

@@ -35,6 +35,7 @@ Json LoadDeadLetter(const std::filesystem::path& job) {
   for (const char* key : {"attempt", "exit_code", "host", "cause", "output"}) {
     letter[key] = stored.contains(key) && stored[key].is_primitive() ? stored[key] : Json();
   }
+  if (::lgetxattr(job.c_str(), kIncompleteAttribute, nullptr, 0) == 0) letter["incomplete"] = true;
   return letter;
 }
 
@@ -42,6 +43,10 @@ void PrintDeadLetter(const Json& letter, const Console& console) {
   const auto text = [&](const char* key) {
     return letter[key].is_string() ? letter[key].get<std::string>() : letter[key].dump();
   };
+  if (letter.contains("incomplete")) {
+    console.out << Printable(text("job")) << ": the job file has lost writes: submit it again\n";
+    return;
+  }
   if (letter["cause"].is_null()) {
     console.out << Printable(text("job"))
                 << ": no record: its worker died, or you may not read it\n";
@@ -81,18 +86,34 @@ Result<ExitCode> RunQueueDead(const DeadLetterOptions& options, const Console& c
 }  // namespace
 
 std::string DescribeJobFailure(uint32_t attempt, int exit_code, std::string_view cause,
-                               std::string_view output) {
+                               std::string_view output, std::string_view history) {
   utsname host{};
   ::uname(&host);
   Json record = {{"attempt", attempt},
                  {"exit_code", exit_code},
                  {"host", Printable(host.nodename)},
                  {"cause", Printable(cause, kMaxFailureCauseBytes)}};
+  record["history"] = std::string(history);
   for (;; output = output.substr((output.size() + 1) / 2)) {
     record["output"] = std::string(output);
     std::string text = record.dump(-1, ' ', false, Json::error_handler_t::replace);
     if (text.size() <= kMostStepBytes) return text;
   }
+}
+
+// An attempt whose worker died, or could not sync, leaves no record of its own.
+std::string LoadJobHistory(int job, uint32_t attempt) {
+  std::string text(kMostStepBytes, '\0');
+  const ssize_t size = ::fgetxattr(job, kFailureAttribute, text.data(), text.size());
+  text.resize(static_cast<size_t>(std::max<ssize_t>(size, 0)));
+  Json stored = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const bool has_history = stored.contains("history") && stored["history"].is_string();
+  std::string history = has_history ? stored["history"].get<std::string>() : "";
+  if (history.size() >= sizeof(JobHistory) ||
+      history.find_first_not_of("0123456789 ") != std::string::npos)
+    return kUnknownHistory;
+  const bool is_current = attempt == 1 || (has_history && stored["attempt"] == attempt - 1);
+  return is_current || !history.empty() ? history : kUnknownHistory;
 }
 
 void AddQueueDeadVerb(CLI::App& queue, Action& chosen) {

@@ -9,6 +9,9 @@ namespace cairn {
 
 // Returns the value of kFailureAttribute. It fits into a step.
 std::string DescribeJobFailure(uint32_t attempt, int exit_code, std::string_view cause,
-                               std::string_view output);
+                               std::string_view output, std::string_view history);
+
+// Returns the JobHistory for this attempt of the open job.
+std::string LoadJobHistory(int job, uint32_t attempt);
 
 }  // namespace cairn

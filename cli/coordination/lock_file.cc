@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -12,6 +13,7 @@
 #include "cairn/v1/trash.pb.h"
 #include "cli/files/mount_caller.h"
 #include "common/clock.h"
+#include "common/mount_request.h"
 
 namespace cairn {
 
@@ -51,6 +53,17 @@ void AwaitHolderOfRemovedFile(int file, const std::string& path) {
       return;
     std::this_thread::sleep_for(kPoll);
   }
+}
+
+std::string LoadLockHistory(int file) {
+  JobHistory text{};
+  ::fgetxattr(file, kHistoryAttribute, text.data(), text.size() - 1);
+  return text.data();
+}
+
+void StoreLockHistory(int file, const std::string& history) {
+  history.empty() ? ::fremovexattr(file, kHistoryAttribute)
+                  : ::fsetxattr(file, kHistoryAttribute, history.data(), history.size(), 0);
 }
 
 }  // namespace cairn

@@ -16,4 +16,8 @@ bool HasRivalLockFile(int file, const std::string& path);
 // that one has had time to notice the removal.
 void AwaitHolderOfRemovedFile(int file, const std::string& path);
 
+// See JobHistory. A holder that may not write the file stores none.
+std::string LoadLockHistory(int file);
+void StoreLockHistory(int file, const std::string& history);
+
 }  // namespace cairn

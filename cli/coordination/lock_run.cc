@@ -94,7 +94,7 @@ Result<bool> HoldsLockToken(int file, uint64_t token, Duration patience) {
   return held && *held == token;
 }
 
-Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, const WriteScope& scope,
+Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, WriteScope& scope,
                               const Console& console) {
   const auto report_loss = [&](const std::string& cause) {
     return ReportWithCode(ExitCode::kLockLost, Printable(options.path) + ": " + cause, options.json,
@@ -127,11 +127,13 @@ Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, const Wri
   if (!cause.empty()) return ReportWithCode(code, cause, options.json, console);
 
   const bool has_rival = HasRivalLockFile(file, options.path);
+  const std::string history = scope.history();
   // The command's exit code counts only if its writes were on disk while the lock was still held.
   const Result<SyncAnswer> synced = options.no_sync ? SyncAnswer() : scope.Sync();
   const Result<bool> is_held = HoldsLockToken(file, *token, kLongestUnconfirmedLock);
   if (!is_held) return report_loss("after the command, " + is_held.error().message());
   if (!*is_held) return report_loss("the lock was lost before the command's work was safe");
+  if (scope.history() != history) StoreLockHistory(file, scope.history());
   RETURN_IF_ERROR(synced);
   RETURN_IF_ERROR(StatusOfSync(*synced));
   if (has_rival)
@@ -156,10 +158,11 @@ Result<ExitCode> RunLockRun(const LockRunOptions& options, const Console& consol
                           console);
   RETURN_IF_ERROR(file);
   AwaitHolderOfRemovedFile(file->get(), options.path);
-  ASSIGN_OR_RETURN(const WriteScope scope,
-                   options.no_sync
-                       ? WriteScope()
-                       : WriteScope::Begin(file->get(), mount_point, options.sync_mount));
+  ASSIGN_OR_RETURN(WriteScope scope,
+                   options.no_sync ? WriteScope()
+                                   : WriteScope::Begin(file->get(), mount_point,
+                                                       {.includes_all = options.sync_mount,
+                                                        .history = LoadLockHistory(file->get())}));
   return RunUnderLock(options, file->get(), scope, console);
 }
 
@@ -180,7 +183,7 @@ void AddLockRunVerb(CLI::App& lock, Action& chosen) {
   verb.add_flag("--no-sync", options->no_sync,
                 "Unlock without syncing what the command has written");
   verb.add_flag("--sync-mount", options->sync_mount,
-                "Also sync other processes' writes, as for 'docker run'")
+                "Also sync other processes' writes, such as a daemon's")
       ->excludes("--no-sync");
   verb.add_flag("--json", options->json, "Tell a failure in JSON");
   verb.callback([&chosen, options] {

@@ -16,11 +16,13 @@
 
 namespace cairn {
 
-Status OutputTail::Open(bool with_output) {
+Status OutputTail::Open(int result) {
   streams_.push_back({{STDERR_FILENO}});
   struct stat output{};
   struct stat errors{};
-  if (with_output && ::isatty(STDOUT_FILENO) == 0 && ::fstat(STDOUT_FILENO, &output) == 0) {
+  if (result >= 0) {
+    streams_.push_back({{STDOUT_FILENO}, result});
+  } else if (::isatty(STDOUT_FILENO) == 0 && ::fstat(STDOUT_FILENO, &output) == 0) {
     const bool is_same = ::fstat(STDERR_FILENO, &errors) == 0 && errors.st_dev == output.st_dev &&
                          errors.st_ino == output.st_ino;
     (is_same ? streams_.front() : streams_.emplace_back()).targets.push_back(STDOUT_FILENO);
@@ -77,9 +79,10 @@ void OutputTail::PassOn(Stream& stream) {
   std::string bytes(static_cast<size_t>(waiting), '\0');
   bytes.resize(static_cast<size_t>(
       std::max<ssize_t>(::read(stream.reader.get(), bytes.data(), bytes.size()), 0)));
-  text_ += bytes;
+  if (stream.result < 0) text_ += bytes;
   text_.erase(0, text_.size() - std::min(text_.size(), kKeptBytes));
-  const Status written = WriteWhole(stream.targets.back(), bytes);
+  const Status written =
+      WriteWhole(stream.result >= 0 ? stream.result : stream.targets.back(), bytes);
   if (written.ok() || stream.targets.back() != STDOUT_FILENO) return;
   status_ = Status::Error(ErrorCode::kIoError, "cannot pass on the command's output: {}",
                           written.message());

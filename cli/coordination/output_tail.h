@@ -18,7 +18,8 @@ class OutputTail {
   ~OutputTail() { (void)Finish().ok(); }
 
   // Standard error is always captured. Standard output stays as it is if it is a terminal.
-  Status Open(bool with_output);
+  // With a `result` file, it goes only there. A pipe keeps `>/dev/stdout` from truncating that.
+  Status Open(int result = -1);
   // These two are for the children of a fork: any child, and the one that becomes the command.
   void CloseReaders();
   void Redirect() const;
@@ -31,6 +32,7 @@ class OutputTail {
  private:
   struct Stream {
     std::vector<int> targets;  // Descriptors of one file share a pipe, which keeps their order.
+    int result = -1;
     Descriptor reader{};
     Descriptor writer{};
   };

@@ -23,6 +23,7 @@ namespace cairn {
 namespace {
 
 constexpr int kMaxParallelJobs = 1024;
+constexpr size_t kMaxNumberedNameBytes = 234;  // A dot and 20 digits follow.
 constexpr uint32_t kIdleWorkerWaitMs = 15'000;
 // Another worker may take the delayed job that this one waits for, and nothing tells of that.
 constexpr uint32_t kLastJobsWaitMs = 1000;
@@ -75,6 +76,7 @@ class QueueWorker {
         return {ErrorCode::kInvalidArgument, "results in the queue itself would be jobs again"};
       }
       add(results);
+      are_results_jobs_ = results.CheckIsQueue().ok();
     }
     ASSIGN_OR_RETURN(owner_, TransactionCaller::OpenAbove(places));
     if (options_.results && AreOwnMountsUnknown(options_.path))
@@ -94,7 +96,11 @@ class QueueWorker {
       return has_job ? std::nullopt : std::optional(ExitCode::kOk);
     }
     const HeldSignals signals;
-    ASSIGN_OR_RETURN(const JobAttempt attempt, Attempt(job, signals));
+    history_.clear();
+    const Result<JobAttempt> ended = Attempt(job, signals);
+    if (!ended && !history_.empty() && history_ != kUnknownHistory)
+      RecordFailure(job, {ExitCodeOf(ended.error()), ended.error().message()});
+    ASSIGN_OR_RETURN(const JobAttempt attempt, ended);
     Tell(job, attempt);
     if (!attempt.failure.empty()) RETURN_IF_ERROR(Release(job, attempt));
     return attempt.is_last || options_.once ? std::optional(attempt.code) : std::nullopt;
@@ -127,6 +133,15 @@ class QueueWorker {
     }
   }
 
+  Result<WriteScope> BeginScope(const v1::StepResult& job, const Descriptor& input) {
+    const bool is_retry = job.has_xattrs() || job.attempts() > 1;
+    const std::string earlier = is_retry ? LoadJobHistory(input.get(), job.attempts()) : "";
+    history_ = earlier.empty() ? kUnknownHistory : earlier;  // Until a sync knows better.
+    if (options_.no_sync) return WriteScope();
+    return WriteScope::Begin(input.get(), owner_.mount_point(),
+                             {options_.sync_mount, /*is_queued=*/true, earlier});
+  }
+
   Result<JobAttempt> Attempt(const v1::StepResult& job, const HeldSignals& signals) {
     const Deadline timeout = Deadline::After(std::chrono::seconds(job.seconds()));
     const std::string path = queue_prefix_ + job.name();
@@ -140,7 +155,7 @@ class QueueWorker {
     ASSIGN_OR_RETURN(const Descriptor output,
                      options_.results ? OpenSpoolFile() : Result<Descriptor>(Descriptor()));
     OutputTail tail;
-    RETURN_IF_ERROR(tail.Open(/*with_output=*/!output.is_open()));
+    RETURN_IF_ERROR(tail.Open(output.get()));
     const GuardedCommand command{
         .words = SplitCommandWords(options_.command),
         .environment = {{"CAIRN_JOB", (owner_.directory() / path).string()},
@@ -148,14 +163,10 @@ class QueueWorker {
                         {"CAIRN_JOB_ATTEMPT", std::to_string(job.attempts())},
                         {"CAIRN_JOB_TOKEN", std::to_string(job.token())}},
         .input = input.get(),
-        .output = output.get(),
         .tail = &tail,
         .timeout = timeout,
         .is_held = [&] { return owner_.IsLocked(path, job.token()); }};
-    ASSIGN_OR_RETURN(const WriteScope scope,
-                     options_.no_sync ? WriteScope()
-                                      : WriteScope::Begin(input.get(), owner_.mount_point(),
-                                                          options_.sync_mount));
+    ASSIGN_OR_RETURN(WriteScope scope, BeginScope(job, input));
     ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals, witness_));
     is_asked_to_end_ = end.stop_signal != 0;
     RETURN_IF_ERROR(tail.Finish());
@@ -179,14 +190,19 @@ class QueueWorker {
     } else if (attempt.failure.empty()) {
       attempt.failure = fmt::format("the command ended with exit code {}", end.exit_code);
     }
+    // The next attempt may keep what this one has written.
+    if (end.exit_code != 0 && !attempt.is_last && end.cause != CommandEnd::Cause::kUnconfirmed &&
+        scope.is_recorded() && scope.Sync())
+      history_ = scope.history();
     return attempt;
   }
 
   // Returns what the job has lost, or "". An outage costs it no attempt while its time lasts.
-  Result<std::string> SyncOutput(const WriteScope& scope, const GuardedCommand& command,
+  Result<std::string> SyncOutput(WriteScope& scope, const GuardedCommand& command,
                                  const HeldSignals& signals) {
     while (!options_.no_sync) {
       ASSIGN_OR_RETURN(const SyncAnswer answer, scope.Sync());
+      history_ = scope.history();
       const Status synced = StatusOfSync(answer);
       if (answer.unfinished == 0 && answer.halted == 0) return synced.message();
       is_asked_to_end_ |= signals.Take(kWorkerPauseAfterError).has_value();
@@ -198,13 +214,17 @@ class QueueWorker {
     return "";
   }
 
-  // The record is only for people, and a cluster before version 4 refuses it.
-  Status Release(const v1::StepResult& job, const JobAttempt& attempt) {
+  // A cluster before version 4 refuses the record.
+  void RecordFailure(const v1::StepResult& job, const JobAttempt& attempt) {
     v1::Step record = StepAt(v1::Step::RECORD_FAILURE, queue_prefix_);
     record.set_inode(job.inode());
     record.set_data(DescribeJobFailure(job.attempts(), static_cast<int>(attempt.code),
-                                       attempt.failure, attempt.output));
+                                       attempt.failure, attempt.output, history_));
     (void)owner_.Run(record).has_value();
+  }
+
+  Status Release(const v1::StepResult& job, const JobAttempt& attempt) {
+    RecordFailure(job, attempt);
     v1::Step release = StepAt(v1::Step::RELEASE, "");
     release.set_inode(job.inode());
     return internal::StatusOf(owner_.Run(release));
@@ -218,6 +238,15 @@ class QueueWorker {
           StepAt(v1::Step::PUT, results_prefix_ + job.name());
       ::lseek(output.get(), 0, SEEK_SET);
       RETURN_IF_ERROR(result.FillFromDescriptor(output.get(), put));
+      if (are_results_jobs_) {
+        v1::TransactRequest if_absent = publication;
+        *if_absent.add_conditions() = ConditionAt(v1::Condition::ABSENT, put.path());
+        Result<bool> is_done = owner_.RemoveLocked(queue_prefix_ + job.name(), job, if_absent);
+        if (is_done != false) return is_done;
+        // A job of that name is still waiting there.
+        put.set_path(results_prefix_ + job.name().substr(0, kMaxNumberedNameBytes) + ".");
+        put.set_is_sequential(true);
+      }
     }
     return owner_.RemoveLocked(queue_prefix_ + job.name(), job, std::move(publication));
   }
@@ -241,6 +270,8 @@ class QueueWorker {
   uint32_t timeout_seconds_ = 0;
   bool is_asked_to_end_ = false;
   bool has_reported_blocked_ = false;
+  bool are_results_jobs_ = false;
+  std::string history_;  // Of the current job, for its next attempt.
   const GroupWitness witness_;
   TransactionCaller queue_;
   TransactionCaller owner_;   // Its directory has the queue and the results at or below it.
@@ -302,7 +333,7 @@ void AddQueueWorkVerb(CLI::App& queue, Action& chosen) {
   verb.add_flag("--until-empty", options->until_empty, "End when no job is ready or delayed");
   verb.add_flag("--no-sync", options->no_sync, "Remove a job without syncing what it has written");
   verb.add_flag("--sync-mount", options->sync_mount,
-                "Also sync other processes' writes, as for 'docker run'")
+                "Also sync other processes' writes, such as a daemon's")
       ->excludes("--no-sync");
   verb.add_option("-j,--jobs", options->jobs, "Run up to this many jobs at once")
       ->check(CLI::Range(1, kMaxParallelJobs))

@@ -105,7 +105,12 @@ Result<SyncAnswer> RequestSync(const MountSyncRequest& request, Deadline deadlin
 Status SyncAtOrBelow(const std::string& path) {
   for (const char* name : {kSyncBelowAttribute, kSyncAttribute}) {
     SyncAnswer answer;
-    if (::getxattr(path.c_str(), name, &answer, sizeof(answer)) >= 0) return StatusOfSync(answer);
+    if (::getxattr(path.c_str(), name, &answer, sizeof(answer)) >= 0) {
+      const Status synced = StatusOfSync(answer);
+      return synced.ok()
+                 ? synced
+                 : Status::Error(synced.code(), "{}: {}", Printable(path), synced.message());
+    }
     if (errno == EOPNOTSUPP || errno == ENODATA) continue;
     const bool leads_nowhere = errno == ENOENT || errno == ENOTDIR || errno == ELOOP ||
                                errno == EACCES || errno == ENAMETOOLONG || errno == ESTALE;
@@ -114,10 +119,13 @@ Status SyncAtOrBelow(const std::string& path) {
   return OkStatus();
 }
 
-Result<WriteScope> WriteScope::Begin(int descriptor, std::string mount_point, bool includes_all) {
+Result<WriteScope> WriteScope::Begin(int descriptor, std::string mount_point,
+                                     const Options& options) {
   WriteScope scope;
   scope.mount_point_ = std::move(mount_point);
-  const uint32_t argument = includes_all ? 1 : 0;
+  scope.history_ = options.history;
+  ScopeRequest argument{options.includes_all ? 1U : 0U, options.is_queued ? 1U : 0U};
+  options.history.copy(argument.history.data(), argument.history.size() - 1);
   if (::ioctl(descriptor, kBeginScopeRequest, &argument) == 0) {
     scope.descriptor_ = descriptor;
   } else if (errno != ENOTTY) {
@@ -126,13 +134,14 @@ Result<WriteScope> WriteScope::Begin(int descriptor, std::string mount_point, bo
   return scope;
 }
 
-Result<SyncAnswer> WriteScope::Sync() const {
-  SyncAnswer answer;
-  const bool has_answered = descriptor_ >= 0 ? ::ioctl(descriptor_, kSyncScopeRequest, &answer) == 0
-                                             : ::getxattr(mount_point_.c_str(), kSyncAttribute,
-                                                          &answer, sizeof(answer)) >= 0;
-  if (has_answered) return answer;
-  return Fail(Status::FromErrno(errno, "sync " + Printable(mount_point_)));
+Result<SyncAnswer> WriteScope::Sync() {
+  ScopeAnswer answer;
+  const bool has_answered = is_recorded() ? ::ioctl(descriptor_, kSyncScopeRequest, &answer) == 0
+                                          : ::getxattr(mount_point_.c_str(), kSyncAttribute,
+                                                       &answer.sync, sizeof(answer.sync)) >= 0;
+  if (!has_answered) return Fail(Status::FromErrno(errno, "sync " + Printable(mount_point_)));
+  if (is_recorded()) history_ = TextBeforeNul(answer.history);
+  return answer.sync;
 }
 
 Status StatusOfSync(const SyncAnswer& answer) {
@@ -152,7 +161,8 @@ Status StatusOfSync(const SyncAnswer& answer) {
   for (const absl::string_view path : absl::StrSplit(paths, '\n', absl::SkipEmpty())) {
     text += (named++ == 0 ? ". Paths in the cluster: " : ", ") + Printable(std::string(path));
   }
-  if (named < answer.lost_files) text += ". The mount's log names them all";
+  if (named < answer.lost_files && !cause.ends_with(kIncompleteAdvice))
+    text += ". The mount's log names them all";
   return {ErrorCode::kIoError, text};
 }
 

@@ -47,13 +47,23 @@ Status SyncAtOrBelow(const std::string& path);
 // release 0.3 syncs all its files instead.
 class WriteScope {
  public:
+  struct Options {
+    bool includes_all = false;
+    bool is_queued = false;
+    std::string history{};
+  };
+
   // `descriptor` is any on that mount, and must stay open.
-  static Result<WriteScope> Begin(int descriptor, std::string mount_point, bool includes_all);
-  Result<SyncAnswer> Sync() const;
+  static Result<WriteScope> Begin(int descriptor, std::string mount_point, const Options& options);
+  Result<SyncAnswer> Sync();
+  bool is_recorded() const { return descriptor_ >= 0; }
+  // What the next attempt of the job has to pass to Begin().
+  const std::string& history() const { return history_; }
 
  private:
   int descriptor_ = -1;  // Stays so if the mount has no scopes.
   std::string mount_point_;
+  std::string history_;
 };
 
 }  // namespace cairn

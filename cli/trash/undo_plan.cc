@@ -256,6 +256,10 @@ class UndoPlanner {
       plan_.notes[item.path()] =
           "a mount still has the removed file open: any program that uses it must reopen it";
     }
+    if (item.is_incomplete()) {
+      plan_.notes[item.path()] =
+          "it was already incomplete when it was removed: it had lost writes";
+    }
     if (item.had_trash_off()) {
       plan_.missing[item.path()] =
           "the trash was off in it, so any files that it had were not kept";

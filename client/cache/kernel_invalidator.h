@@ -100,6 +100,7 @@ class KernelInvalidator {
   // lease, so that a lease that ends later finds the inode. Returns false if too many are tracked.
   bool TrackAttributes(InodeId inode);
   void OnLeaseLost(InodeId inode) { DropAttributes(inode); }
+  void OnMarkChanged(InodeId inode) { DropAttributes(inode); }
   void OnAllLeasesLost();
   void OnOwnChange(v1::Method method, const v1::EntryResponse& reply);
   void OnOwnChange(v1::Method method, const v1::RemovedResponse& reply);
@@ -125,6 +126,9 @@ class KernelInvalidator {
   bool OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
   // The pages are under no lease, so nobody will recall them. They are dropped in the background.
   void OnPagesWithoutLease(const KernelPagesPtr& pages);
+  // A mapping is filling holes from `offset` on. Drops the pages in the background, and runs
+  // `done`.
+  void OnQuotaFull(const KernelPagesPtr& pages, uint64_t offset, const std::function<void()>& done);
   // The pages may hold bytes that were refused or lost. They are dropped in the background, and
   // at the latest by the next open or read.
   void OnWriteFailed(KernelPages& pages);

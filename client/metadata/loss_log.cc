@@ -13,6 +13,7 @@ namespace {
 constexpr size_t kMaxLostPathBytes = 1024;
 constexpr size_t kMaxLossListeners = 1U << 16;
 constexpr uint64_t kDirectorySync = uint64_t{1} << 63;  // A listener with this bit is no user.
+constexpr uint64_t kPublication = uint64_t{1} << 62;
 // The cluster keeps a thousand events, and a full disk can lose writes for hours.
 constexpr Duration kFirstReportPause = std::chrono::seconds(2);
 constexpr Duration kLongestReportPause = std::chrono::minutes(10);
@@ -23,17 +24,39 @@ Status ChangesWereLost() {
 
 }  // namespace
 
-void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error) {
+void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error,
+                          std::optional<v1::LossMark> mark) {
   const std::string path = names_->PathOf(file);
   bool due = false;
   {
     absl::MutexLock lock(&mu_);
-    if (!Add(file, error, /*told=*/false)) return;
+    const bool is_new = Add(file, error, /*told=*/false);
+    if (mark && pending_marks_.size() < capacity_)
+      pending_marks_[file] = {file, newest_, *std::move(mark)};
+    if (!is_new) return;
     AddToReport(path, cause);
     due = next_report_.files() == 1 && IsReportDue();
   }
   LOG_ERROR("file has lost writes path=\"{}\" inode={} cause=\"{}\"", Printable(path), file, error);
   if (due) on_report_due_();
+}
+
+std::vector<LossLog::PendingMark> LossLog::ListPendingMarks() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<PendingMark> marks;
+  marks.reserve(pending_marks_.size());
+  for (const auto& [file, mark] : pending_marks_) marks.push_back(mark);
+  return marks;
+}
+
+void LossLog::OnMarkAnswered(const PendingMark& pending, bool is_stored) {
+  absl::MutexLock lock(&mu_);
+  const auto listed = pending_marks_.find(pending.file);
+  if (listed == pending_marks_.end() || listed->second.loss != pending.loss) return;
+  pending_marks_.erase(listed);
+  const auto loss = losses_.find(pending.loss);
+  // A mark with a time may have been ignored although the file was only touched.
+  if (loss != losses_.end()) loss->second.is_marked = is_stored && !pending.mark.has_modify_time();
 }
 
 void LossLog::RecordChanges(const std::vector<InodeId>& inodes,
@@ -128,10 +151,19 @@ LostFiles LossLog::PeekBelow(uint32_t uid, InodeId inode) const {
   return ListBelow(inode, heard == heard_.end() ? 0 : heard->second);
 }
 
-LostFiles LossLog::ListBelow(InodeId inode, uint64_t after) const {
+LostFiles LossLog::TakeUnmarkedBelow(uint32_t uid, InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  const auto synced = heard_.find({uid, inode});
+  const uint64_t known = synced == heard_.end() ? 0 : synced->second;
+  return ListBelow(inode, std::max(known, Advance({kPublication | uid, inode})),
+                   /*with_marked=*/false);
+}
+
+LostFiles LossLog::ListBelow(InodeId inode, uint64_t after, bool with_marked) const {
   LostFiles lost;
   for (auto it = losses_.upper_bound(after); it != losses_.end(); ++it) {
-    if (IsBelow(it->second, inode)) Count(it->second, lost);
+    if ((with_marked || !it->second.is_marked) && IsBelow(it->second, inode))
+      Count(it->second, lost);
   }
   return lost;
 }

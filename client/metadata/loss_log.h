@@ -35,8 +35,17 @@ class LossLog {
         on_report_due_(std::move(on_report_due)),
         capacity_(capacity) {}
 
-  // Bytes of the file are lost.
-  void RecordWrite(InodeId file, LossCause cause, const Status& error);
+  struct PendingMark {
+    InodeId file;
+    uint64_t loss = 0;
+    v1::LossMark mark;
+  };
+
+  // Bytes of the file are lost. With `mark`, it is to be marked as incomplete (decision 0062).
+  void RecordWrite(InodeId file, LossCause cause, const Status& error,
+                   std::optional<v1::LossMark> mark = std::nullopt);
+  std::vector<PendingMark> ListPendingMarks() const;
+  void OnMarkAnswered(const PendingMark& pending, bool is_stored);
   // Queued changes of these inodes are lost. The caller logs their paths and fails their fsyncs.
   void RecordChanges(const std::vector<InodeId>& inodes, const std::vector<std::string>& paths,
                      LossCause cause);
@@ -53,6 +62,8 @@ class LossLog {
   LostFiles TakeBelow(uint32_t uid, InodeId inode);
   // Returns the same, and leaves it for the next call.
   LostFiles PeekBelow(uint32_t uid, InodeId inode) const;
+  // Likewise takes the losses for which no mark stands. TakeBelow() still returns them.
+  LostFiles TakeUnmarkedBelow(uint32_t uid, InodeId inode);
   // Lost changes of names count for every set of files.
   LostFiles ListOf(const WrittenFiles& files) const;
   bool IsAmong(const WrittenFiles& files, InodeId file) const;
@@ -70,6 +81,7 @@ class LossLog {
     std::vector<InodeId> ancestry;  // It begins with the file itself.
     std::string path;
     Status error;
+    bool is_marked = false;
   };
   using Listener = std::pair<uint64_t, InodeId>;
 
@@ -79,7 +91,8 @@ class LossLog {
   bool IsReportDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool IsBelow(const Loss& loss, InodeId inode) const;
   static void Count(const Loss& loss, LostFiles& lost);
-  LostFiles ListBelow(InodeId inode, uint64_t after) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  LostFiles ListBelow(InodeId inode, uint64_t after, bool with_marked = true) const
+      ABSL_SHARED_LOCKS_REQUIRED(mu_);
   // Returns the number of the last loss that the listener knew, and moves it to the newest.
   uint64_t Advance(const Listener& listener) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -93,6 +106,7 @@ class LossLog {
   std::map<uint64_t, Loss> losses_ ABSL_GUARDED_BY(mu_);  // A file has only its latest here.
   absl::flat_hash_map<InodeId, uint64_t> numbers_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> untold_ ABSL_GUARDED_BY(mu_);  // No call has returned their loss.
+  absl::flat_hash_map<InodeId, PendingMark> pending_marks_ ABSL_GUARDED_BY(mu_);
   uint64_t newest_of_changes_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<Listener, uint64_t> heard_ ABSL_GUARDED_BY(mu_);
 

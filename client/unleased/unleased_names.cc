@@ -43,7 +43,8 @@ Entry EntryOfPeeked(const PeekedInode& inode, const Stamp& name) {
   return {.attributes = StatOfPeeked(inode.entry),
           .birth_time = FromTime(inode.entry.attributes().birth_time()),
           .valid = KernelTimeoutOf(inode.stamp),
-          .name_valid = KernelTimeoutOf(name)};
+          .name_valid = KernelTimeoutOf(name),
+          .is_incomplete = inode.entry.attributes().is_incomplete()};
 }
 
 Result<Entry> UnleasedNames::Lookup(const Identity& who, InodeId parent, std::string_view name) {

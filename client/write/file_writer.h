@@ -145,6 +145,11 @@ class FileWriter final : public ReadableFile {
   // Flushes, and also returns a loss that was unreported or happens meanwhile.
   Status FlushAndTakeError();
   void RecordError(const Status& error);
+  // The buffered writes end with the session or the mount.
+  void OnBufferDropped(LossCause cause, const Status& error);
+  // The file was truncated to nothing, so earlier writes no longer matter. REQUIRES: writes are
+  // paused.
+  void OnEmptied();
   // The kernel drops a page that it could not write back.
   void OnPageRefused(const Status& cause);
 
@@ -316,6 +321,7 @@ class FileWriter final : public ReadableFile {
   void RebaseInlineWrites(ErrorCode refusal);
 
   // Tells the handles and the mount's LossLog.
+  void LogLoss(LossCause cause, const Status& error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RecordLoss(const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RecordPowerLoss(const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   LossLog& losses() const { return context_.metadata->session().losses(); }
@@ -345,10 +351,10 @@ class FileWriter final : public ReadableFile {
   FileReferences references_ ABSL_GUARDED_BY(mu_);
   // Each of these needs a commit, even one without writes.
   bool must_end_intent_ ABSL_GUARDED_BY(mu_) = false;    // Only readers are left.
-  bool must_report_loss_ ABSL_GUARDED_BY(mu_) = false;   // The trash keeps an incomplete file.
+  bool must_report_loss_ ABSL_GUARDED_BY(mu_) = false;   // The next commit marks the file.
   uint64_t last_mapped_write_ ABSL_GUARDED_BY(mu_) = 0;  // As numbered by `rounds_`.
   uint64_t last_unawaited_write_ ABSL_GUARDED_BY(mu_) = 0;
-  bool has_lost_unlinked_ ABSL_GUARDED_BY(mu_) = false;  // That is reported once.
+  bool has_reported_loss_ ABSL_GUARDED_BY(mu_) = false;  // Since it was emptied or unlinked.
 
   bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;
   int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // Number of callers in AwaitProgress.

@@ -68,30 +68,51 @@ void FileWriter::RecordError(const Status& error) {
   errors_.Record(error);
 }
 
-void FileWriter::OnPageRefused(const Status& cause) {
-  absl::MutexLock lock(&mu_);
+// Another mount may rewrite the file before this one has a session again.
+void FileWriter::LogLoss(LossCause cause, const Status& error) {
   if (references_.unlinked()) return;
-  losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
+  v1::LossMark mark;
+  mark.set_generation(contents_.map().generation());
+  if (cause == v1::MountLoss::CAUSE_SESSION_LOST || contents_.committed_chunks().empty())
+    *mark.mutable_modify_time() = contents_.attributes().modify_time();
+  losses().RecordWrite(id(), cause, error, mark);
 }
 
+void FileWriter::OnBufferDropped(LossCause cause, const Status& error) {
+  absl::MutexLock lock(&mu_);
+  LogLoss(cause, error);
+}
+
+void FileWriter::OnPageRefused(const Status& cause) {
+  absl::MutexLock lock(&mu_);
+  LogLoss(CauseOfLoss(*this, *context_.metadata, cause), cause);
+}
+
+// A commit marks the file before its close can announce it as complete.
 void FileWriter::RecordLoss(const Status& cause) {
   context_.kernel->OnWriteFailed(owner_.kernel_pages());
-  if (references_.unlinked() && !std::exchange(has_lost_unlinked_, true) &&
+  const LossCause kind = CauseOfLoss(*this, *context_.metadata, cause);
+  if (kind != v1::MountLoss::CAUSE_SESSION_LOST && !std::exchange(has_reported_loss_, true) &&
       context_.metadata->session().cluster_version() >= kDeletionsClusterVersion) {
     must_report_loss_ = true;
     context_.pool->Submit([self = Shared()] { self->Advance(); });
   }
   if (abandoned()) return;
   errors_.Record(cause);
-  if (references_.unlinked()) return;
-  losses().RecordWrite(id(), CauseOfLoss(*this, *context_.metadata, cause), cause);
+  LogLoss(kind, cause);
 }
 
 void FileWriter::RecordPowerLoss(const Status& cause) {
   LOG_ERROR("acknowledged data may be lost inode={} cause=\"{}\"", id(), cause);
   context_.kernel->OnWriteFailed(owner_.kernel_pages());
   errors_.Record(cause);
-  if (!references_.unlinked()) losses().RecordWrite(id(), v1::MountLoss::CAUSE_POWER_LOST, cause);
+  LogLoss(v1::MountLoss::CAUSE_POWER_LOST, cause);
+}
+
+void FileWriter::OnEmptied() {
+  absl::MutexLock lock(&mu_);
+  syncs_.ForgetOwnWrites();
+  must_report_loss_ = has_reported_loss_ = false;
 }
 
 // ---- Handles ----
@@ -193,6 +214,7 @@ void FileWriter::BeginIntentToTell() {
 void FileWriter::OnUnlinked() {
   absl::MutexLock lock(&mu_);
   references_.OnUnlinked();
+  has_reported_loss_ = false;
   charges_.set_directory(kNoDirectory);
   set_abandoned(references_.IsAbandoned());
 }

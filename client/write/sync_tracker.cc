@@ -14,6 +14,11 @@ void SyncTracker::AddAll(const UnsyncedChunks& chunks) {
   ++acknowledgements_;
 }
 
+void SyncTracker::ForgetOwnWrites() {
+  pending_ = pending_.WithoutOwnWrites();
+  ++acknowledgements_;
+}
+
 UnsyncedChunks SyncTracker::All() const {
   UnsyncedChunks chunks = pending_;
   chunks.AddAll(syncing_);

@@ -13,6 +13,7 @@ class SyncTracker {
  public:
   void Add(uint32_t index, Epoch epoch);
   void AddAll(const UnsyncedChunks& chunks);
+  void ForgetOwnWrites();
   // The chunks that the next fsync must cover.
   const UnsyncedChunks& pending() const { return pending_; }
   // Includes those of a running fsync, which may yet fail.

@@ -176,7 +176,9 @@ class FeedPage {
     if (change.kind() == v1::CHANGE_REMOVED || IsTemporaryPath(change.path())) return false;
     steps_ += kStepsPerDirectory;
     const auto entry = LoadEntry(view_, InodeId(event.directory()), event.name());
-    return entry && entry->inode() == event.inode();
+    if (!entry || entry->inode() != event.inode()) return false;
+    const Result<v1::InodeRecord> file = LoadInode(view_, InodeId(event.inode()));
+    return !file || !file->attributes().is_incomplete();
   }
 
   void Tell(const v1::FeedEvent& event, const v1::Time& time) {

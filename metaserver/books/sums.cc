@@ -17,7 +17,8 @@ bool CountsAlike(InodeSummary a, const InodeSummary& b) {
 }  // namespace
 
 Amount Amount::From(const v1::Sums& sums) {
-  return {sums.bytes(), sums.allocated_bytes(), sums.files(), sums.directories()};
+  return {sums.bytes(), sums.allocated_bytes(), sums.files(), sums.directories(),
+          sums.incomplete_files()};
 }
 
 v1::Sums Amount::ToSums() const {
@@ -26,6 +27,7 @@ v1::Sums Amount::ToSums() const {
   sums.set_allocated_bytes(allocated_bytes);
   sums.set_files(files);
   sums.set_directories(directories);
+  sums.set_incomplete_files(incomplete_files);
   return sums;
 }
 
@@ -34,6 +36,7 @@ Amount& Amount::operator+=(const Amount& other) {
   allocated_bytes += other.allocated_bytes;
   files += other.files;
   directories += other.directories;
+  incomplete_files += other.incomplete_files;
   return *this;
 }
 
@@ -43,7 +46,8 @@ void Amounts::Add(InodeId inode, const InodeSummary& summary, bool subtracts) {
   Amount amount{.bytes = S_ISREG(summary.mode) ? summary.size_bytes : 0,
                 .allocated_bytes = summary.allocated_bytes,
                 .files = is_directory ? 0u : 1u,
-                .directories = is_directory ? 1u : 0u};
+                .directories = is_directory ? 1u : 0u,
+                .incomplete_files = summary.is_incomplete ? 1u : 0u};
   if (subtracts) amount = -amount;
   owners[schema::UserOwner(summary.uid)] += amount;
   owners[schema::GroupOwner(summary.gid)] += amount;

@@ -18,11 +18,14 @@ struct Amount {
   uint64_t allocated_bytes = 0;
   uint64_t files = 0;
   uint64_t directories = 0;
+  uint64_t incomplete_files = 0;
 
   static Amount From(const v1::Sums& sums);
   v1::Sums ToSums() const;
   Amount& operator+=(const Amount& other);
-  Amount operator-() const { return {-bytes, -allocated_bytes, -files, -directories}; }
+  Amount operator-() const {
+    return {-bytes, -allocated_bytes, -files, -directories, -incomplete_files};
+  }
   friend bool operator==(const Amount&, const Amount&) = default;
 };
 

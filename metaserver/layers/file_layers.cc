@@ -196,6 +196,7 @@ Status ShareBytes(const v1::InodeRecord& source, uint64_t length, v1::InodeRecor
   v1::FileMap& file = *target.mutable_file();
   length = std::min(length, source.attributes().size());
   txn.ChangeSize(target, length);
+  target.mutable_attributes()->set_is_incomplete(source.attributes().is_incomplete());
   if (from.runs().empty() || length == 0) {
     if (!file.has_layout()) *file.mutable_layout() = from.layout();
     file.set_inline_data(from.inline_data().substr(0, length));

@@ -160,6 +160,15 @@ void FollowWritersOfJobs(const ChangeSet& changes, const v1::Time& now, Metadata
   }
 }
 
+// Also a file that is moved into a queue changes its inode.
+void GiveUpIncompleteJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransaction& txn) {
+  for (const InodeChange& change : changes.inodes) {
+    if (!change.after || !change.after->is_incomplete) continue;
+    const std::optional<Job> job = FindJob(txn, change.inode);
+    if (job && job->state() != Job::DEAD) GiveJobUp(change.inode, *job, now, txn);
+  }
+}
+
 void FailAttempt(InodeId inode, Job job, const v1::Time& now, MetadataTransaction& txn) {
   const v1::QueueSettings settings =
       FindQueue(txn, InodeId(job.queue())).value_or(v1::QueueRecord()).settings();
@@ -304,6 +313,7 @@ void FollowJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransacti
   if (txn.state().books().queue_count() == 0) return;
   FollowNamesOfJobs(changes, now, txn);
   FollowWritersOfJobs(changes, now, txn);
+  GiveUpIncompleteJobs(changes, now, txn);
   for (const InodeId inode : changes.locked) FollowLocksOfJob(inode, now, txn);
 }
 

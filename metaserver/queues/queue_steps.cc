@@ -157,6 +157,8 @@ Status RunTake(TransactionRun& run, const v1::Step& step, v1::StepResult& result
   result.set_name(job->name());
   result.set_token(TokenOf(lock, txn.state()));
   result.set_attempts(job->attempts());
+  result.set_has_xattrs(file.attributes().xattrs() > 0 &&
+                        txn.state().cluster_version() >= kSharedHostsClusterVersion);
   AddSmallContents(file, run.caller(), result);
   SetJobTimeout(run, step, inode, *std::move(job), result);
   run.EndChange();

@@ -368,6 +368,7 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
   } else if (item.may_restore()) {
     if (record.has_attributes()) item.set_size(record.attributes().size());
     item.set_has_lost_writes(record.has_lost_writes());
+    item.set_is_incomplete(record.attributes().is_incomplete());
     *item.mutable_modify_time() = record.attributes().modify_time();
   }
   return item;

@@ -119,9 +119,10 @@ Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWrite
     const SessionId session(request.id().session());
     ASSIGN_OR_RETURN(cut, RemoveExtender(session, inode, txn, request.keeps_open()));
   }
-  const bool lost = request.has_lost_writes() && attributes.links() == 0 &&
+  const bool lost = request.has_lost_writes() && *limit > 0 &&
                     txn.state().cluster_version() >= kDeletionsClusterVersion;
-  if (lost) inode.set_has_lost_writes(true);
+  if (lost)
+    attributes.links() == 0 ? inode.set_has_lost_writes(true) : attributes.set_is_incomplete(true);
   const bool changed = added || grew || counted || cut || strips || was_read || lost;
   if (!changed && !request.has_modify_time()) return outcome;
 

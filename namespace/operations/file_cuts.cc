@@ -113,6 +113,7 @@ Status TruncateFile(const v1::Command& command, const v1::Caller& caller, uint64
   }
   txn.ChangeSize(inode, size_bytes);
   v1::Attributes& attributes = *inode.mutable_attributes();
+  if (size_bytes == 0) attributes.clear_is_incomplete();
   if (!IsRoot(caller)) attributes.set_mode(WithoutSetId(attributes, caller));
   RETURN_IF_ERROR(DropCapability(inode, txn));
   MarkModified(inode, command.time());

@@ -1,5 +1,6 @@
 #include <sys/stat.h>
 
+#include "common/cluster_version.h"
 #include "namespace/operations/file_cuts.h"
 #include "namespace/operations/operations.h"
 #include "namespace/operations/xattrs.h"
@@ -107,6 +108,29 @@ void SetTimes(const v1::SetAttributesRequest& request, const v1::Time& now,
   if (request.modify_time_now()) *attributes.mutable_modify_time() = now;
 }
 
+bool IsRewrittenSince(const v1::LossMark& loss, const v1::InodeRecord& inode) {
+  if (SmallestCutSince(inode, loss.generation()) == 0U) return true;
+  const v1::Time& time = inode.attributes().modify_time();
+  return loss.has_modify_time() &&
+         (IsLater(time, loss.modify_time()) || IsLater(loss.modify_time(), time));
+}
+
+Status SetIncomplete(const v1::Command& command, v1::InodeRecord& inode, MetadataTransaction& txn) {
+  const v1::SetAttributesRequest& request = command.set_attributes();
+  v1::Attributes& attributes = *inode.mutable_attributes();
+  if (!IsOwner(attributes, request.caller()))
+    RETURN_IF_ERROR(CheckAccess(attributes, request.caller(), kMayWrite));
+  const bool marks = request.has_mark_incomplete();
+  if (!IsRegularFile(inode) || marks == attributes.is_incomplete() ||
+      (marks && IsRewrittenSince(request.mark_incomplete(), inode)))
+    return OkStatus();
+  attributes.set_is_incomplete(marks);
+  MarkChanged(inode, command.time());
+  txn.StoreInode(inode);
+  txn.NoteEvent(v1::CHANGE_CHANGED, inode);
+  return OkStatus();
+}
+
 }  // namespace
 
 Result<v1::Outcome> SetAttributes(const v1::Command& command, MetadataTransaction& txn) {
@@ -118,6 +142,11 @@ Result<v1::Outcome> SetAttributes(const v1::Command& command, MetadataTransactio
   RETURN_IF_ERROR(CheckSize(request, inode));
   v1::Outcome outcome;
   outcome.set_inode(request.inode());
+  if ((request.has_mark_incomplete() || request.accept_incomplete()) &&
+      txn.state().cluster_version() >= kSharedHostsClusterVersion) {
+    RETURN_IF_ERROR(SetIncomplete(command, inode, txn));
+    return outcome;
+  }
   if (OnlyTakesLentRights(request) && !MayTakeLentRights(inode.attributes(), request.caller())) {
     return outcome;
   }

@@ -26,6 +26,7 @@ struct InodeSummary {
   bool holds_name = false;   // Its row has the name under `parent`.
   bool is_released = false;  // It has neither a name nor a holder.
   bool is_frozen_top = false;
+  bool is_incomplete = false;
 
   friend bool operator==(const InodeSummary&, const InodeSummary&) = default;
 };

@@ -38,7 +38,8 @@ InodeSummary SummaryOf(const v1::InodeRecord& inode) {
           .allocated_bytes = inode.has_file() ? AllocatedBytes(inode.file(), attributes.size()) : 0,
           .holds_name = !inode.name().empty(),
           .is_released = inode.is_released(),
-          .is_frozen_top = attributes.frozen_top() != 0};
+          .is_frozen_top = attributes.frozen_top() != 0,
+          .is_incomplete = attributes.is_incomplete()};
 }
 
 Result<MetadataTransaction> MetadataTransaction::Begin(const ReadView& base) {

@@ -11,6 +11,8 @@ from ._mount import (BEGIN_SCOPE_REQUEST, SYNC_ATTRIBUTE, SYNC_BELOW_ATTRIBUTE, 
                      Directory, Path, explain, ioctl)
 
 _SYNC_ANSWER = struct.Struct("3Q1000s3072s")
+_HISTORY_BYTES = 1024
+_SCOPE_REQUEST = struct.Struct(f"2I{_HISTORY_BYTES}s")
 _LEADS_NOWHERE = {errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.EACCES, errno.ENAMETOOLONG,
                   errno.ESTALE, errno.EOPNOTSUPP, errno.ENODATA}
 
@@ -41,22 +43,27 @@ def sync_at_or_below(path: str) -> None:
 
 class WriteScope:
     """What this process and its descendants write to one mount from now on, for as long as the
-    descriptor stays open. A mount of release 0.3 syncs all its files instead."""
+    descriptor stays open. A mount of release 0.3 syncs all its files instead. `history` comes
+    from the job's last attempt, and a sync replaces it with that for the next."""
 
-    def __init__(self, descriptor: int, path: str, whole_mount: bool) -> None:
-        self._descriptor, self._path, self._is_recorded = descriptor, path, True
+    def __init__(self, descriptor: int, path: str, whole_mount: bool, history: bytes = b"",
+                 is_queued: bool = False) -> None:
+        self._descriptor, self._path, self.is_recorded = descriptor, path, True
+        self.history = history
         try:
-            ioctl(descriptor, BEGIN_SCOPE_REQUEST, bytearray(struct.pack("I", whole_mount)))
+            ioctl(descriptor, BEGIN_SCOPE_REQUEST,
+                  bytearray(_SCOPE_REQUEST.pack(whole_mount, is_queued, history)))
         except OSError as error:
             if error.errno != errno.ENOTTY:
                 raise explain(error, path) from None
-            self._is_recorded = False
+            self.is_recorded = False
 
     def sync(self) -> None:
-        answer = bytearray(_SYNC_ANSWER.size)
+        answer = bytearray(_SYNC_ANSWER.size + _HISTORY_BYTES)
         try:
-            if self._is_recorded:
+            if self.is_recorded:
                 ioctl(self._descriptor, SYNC_SCOPE_REQUEST, answer)
+                self.history = bytes(answer[_SYNC_ANSWER.size:]).rstrip(b"\0")
             else:
                 answer[:] = os.getxattr(self._descriptor, SYNC_ATTRIBUTE)
         except OSError as error:

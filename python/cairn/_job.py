@@ -3,7 +3,9 @@
 import contextlib
 import json
 import os
+import re
 import traceback
+from collections.abc import Callable
 
 from ._durable import WriteScope
 from ._errors import ConditionFailed, LockLost, OutcomeUnknown
@@ -11,6 +13,21 @@ from ._files import read_contents
 from ._mount import Directory
 from ._transaction import MOST_STEP_BYTES, Seconds, Transaction, whole_seconds
 from ._wire import Message
+
+_UNKNOWN_HISTORY = b"0 0"
+
+
+def load_history(queue: str, taken: Message) -> bytes:
+    """Returns what the last attempt has recorded of its outputs. A worker that died has not."""
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError, RecursionError):
+        if "has_xattrs" in taken:
+            path = os.path.join(queue, os.fsdecode(taken["name"]))
+            record = json.loads(os.getxattr(path, "user.cairn.failure"))
+            history: str = record["history"]
+            if re.fullmatch("[0-9 ]{0,1023}", history) and (
+                    history or record["attempt"] == taken["attempts"] - 1):
+                return history.encode()
+    return _UNKNOWN_HISTORY if taken["attempts"] > 1 else b""
 
 
 class Worker:
@@ -28,13 +45,12 @@ class Worker:
         self.token = 0
         self.base.close()
 
-    def run(self, change: Transaction, scope: WriteScope | None = None) -> Message:
+    def run(self, change: Transaction, prepare: Callable[[], None] = lambda: None) -> Message:
         """Returns the result of the last step. After a failure the descriptor may own a job of
         which nobody knows, so it is closed."""
         self.token = 0
         try:
-            if scope is not None:
-                scope.sync()
+            prepare()
             return change._run()[-1]
         except BaseException:
             self.give_back()
@@ -67,7 +83,13 @@ class Job:
             return
         if kind is None:
             return self.acknowledge()
-        self._record_failure(kind.__name__, traceback.format_exc())
+        is_synced = False
+        if (self._scope and self._scope.is_recorded and self._is_held()
+                and issubclass(kind, Exception)):
+            is_synced = True
+            with contextlib.suppress(OSError):  # The next attempt may keep what this one wrote.
+                self._scope.sync()
+        self._record_failure(kind.__name__, traceback.format_exc(), is_synced)
         self.release()
 
     @property
@@ -105,9 +127,19 @@ class Job:
     def _lost(self) -> LockLost:
         return LockLost(f"this worker does not have the job {self.path}")
 
-    def _record_failure(self, cause: str, output: str) -> None:
-        """The record is only for people, and a cluster before version 4 refuses it."""
-        record = {"attempt": self.attempts, "host": os.uname().nodename, "cause": cause[:100]}
+    def _sync(self) -> None:
+        try:
+            if self._scope:
+                self._scope.sync()
+        except OSError as error:
+            self._record_failure("its output is not on disk", str(error), is_synced=True)
+            raise
+
+    def _record_failure(self, cause: str, output: str, is_synced: bool) -> None:
+        """A cluster before version 4 refuses the record."""
+        history = self._scope.history if self._scope else b""
+        record = {"attempt": self.attempts, "host": os.uname().nodename, "cause": cause[:100],
+                  "history": (history if history or is_synced else _UNKNOWN_HISTORY).decode()}
         while len(data := json.dumps({**record, "output": output}).encode()) > MOST_STEP_BYTES:
             output = output[len(output) // 4 + 1:]
         with contextlib.suppress(OSError, OutcomeUnknown):
@@ -123,6 +155,6 @@ class Job:
         if take_next:
             self.result._step("TAKE", self._worker.place)
         try:
-            return self._worker.run(self.result, self._scope)
+            return self._worker.run(self.result, self._sync)
         except ConditionFailed as failure:
             raise (self._lost() if failure.index == own else failure) from None

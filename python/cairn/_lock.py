@@ -11,6 +11,7 @@ from ._durable import WriteScope
 from ._errors import LockLost
 from ._mount import LOCK_TOKEN_REQUEST, Path, explain
 
+_HISTORY_ATTRIBUTE = "user.cairn.history"
 _MOST_TOKEN_REQUESTS = 30  # Each waits two seconds for a leader.
 
 
@@ -41,6 +42,24 @@ class _LockFile:
                 return os.fstat(other.fileno()).st_size == 0
         except OSError as error:
             return error.errno not in (errno.ENOENT, errno.ENOTDIR)
+
+    def load_history(self) -> bytes:
+        try:
+            return os.getxattr(self.descriptor, _HISTORY_ATTRIBUTE)
+        except OSError:
+            return b""
+
+    def sync(self, scope: WriteScope) -> None:
+        """Leaves the history for the next holder, if this one may write the file."""
+        before = scope.history
+        try:
+            scope.sync()
+        finally:
+            with contextlib.suppress(OSError):
+                if scope.history not in (before, b""):
+                    os.setxattr(self.descriptor, _HISTORY_ATTRIBUTE, scope.history)
+                elif scope.history != before:
+                    os.removexattr(self.descriptor, _HISTORY_ATTRIBUTE)
 
     def fetch_token(self) -> int:
         for _ in range(_MOST_TOKEN_REQUESTS - 1):
@@ -99,7 +118,8 @@ class Lock:
                 fcntl.flock(file.descriptor, self._operation)
                 if file.has_its_path():  # It may have been removed during the wait.
                     self.token = file.token = file.fetch_token()
-                    scope = WriteScope(file.descriptor, self.path, self._sync_mount)
+                    scope = WriteScope(file.descriptor, self.path, self._sync_mount,
+                                       file.load_history())
                     self._held[holder] = file, scope
                     attempt.pop_all()
         return self
@@ -112,7 +132,7 @@ class Lock:
             return file.close(unlock=False)
         with contextlib.closing(file):
             try:
-                scope.sync()
+                file.sync(scope)
             except OSError:
                 if kind is None:
                     raise

@@ -23,7 +23,8 @@ TRANSACT_REQUEST = Schema("TransactRequest", conditions=Field(5, CONDITION, True
                           steps=Field(6, STEP, True), umask=Field(7, "uint"))
 STEP_RESULT = Schema("StepResult", inode=Field(1, "uint"), tag=Field(2, "bytes"),
                      mode=Field(3, "uint"), data=Field(5, "bytes"), name=Field(6, "bytes"),
-                     token=Field(7, "uint"), attempts=Field(8, "uint"), seconds=Field(9, "uint"))
+                     token=Field(7, "uint"), attempts=Field(8, "uint"), seconds=Field(9, "uint"),
+                     has_xattrs=Field(12, "uint"))
 TRANSACT_RESPONSE = Schema("TransactResponse", has_succeeded=Field(1, "uint"),
                            failed_condition=Field(2, "uint"), results=Field(3, STEP_RESULT, True),
                            revision=Field(4, "uint"))

@@ -13,7 +13,7 @@ import weakref
 from collections.abc import Iterable, Iterator
 
 from ._durable import WriteScope
-from ._job import Job, Worker
+from ._job import Job, Worker, load_history
 from ._messages import FILES_GET_QUEUE
 from ._mount import Directory, Path
 from ._transaction import (MOST_STEPS, Seconds, Transaction, checked, seconds_of, transaction,
@@ -143,7 +143,8 @@ class Queue:
                 return None
         scope = None
         if self._syncs:
-            scope = WriteScope(worker.base.ioctl_fileno(), self._base, self._sync_mount)
+            scope = WriteScope(worker.base.ioctl_fileno(), self._base, self._sync_mount,
+                               load_history(self._directory, taken), is_queued=True)
         worker.token = taken["token"]
         return Job(worker, self.path, taken, scope)
 

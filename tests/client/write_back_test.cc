@@ -293,6 +293,18 @@ TEST_F(WriteBackTest, ALossThatTheProgramHasHeardOfFailsNoSyncOfItsDirectory) {
   ExpectCode(mount_->TakeLosses(0, kRootInode).error, ErrorCode::kNoSpace);
 }
 
+TEST_F(WriteBackTest, ADroppedWriteMarksItsFileUntilThatIsRewritten) {
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted")});
+  const OpenFilePtr file = WriteIn(kRootInode, "a");
+  ExpectCode(mount_->Fsync(file), ErrorCode::kNoSpace);
+  Close(file);
+  for (int i = 0; i < 2; ++i)
+    EXPECT_EQ(ValueOf(mount_->SyncAtOrBelow(who_, inode_, kPatience)).count, 1U);
+  EXPECT_TRUE(cluster_.metadata().Inode(inode_).attributes().is_incomplete());
+  Close(ValueOf(mount_->Open(who_, inode_, O_WRONLY | O_TRUNC)).file);
+  EXPECT_EQ(ValueOf(mount_->SyncAtOrBelow(who_, inode_, kPatience)).count, 0U);
+}
+
 TEST_F(WriteBackTest, BeyondItsLimitTheMountSyncsTheOldestFilesInsteadOfForgettingThem) {
   MountOptions options = cluster_.Options();
   options.buffers.unsynced_files = 8;

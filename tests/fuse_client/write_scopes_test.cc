@@ -43,6 +43,13 @@ TEST_F(WriteScopesTest, HasTheWritesOfDescendantsAndOfItsUsersHiddenProcesses) {
   EXPECT_THAT(Written(2), ::testing::ElementsAre(InodeId(1), InodeId(4)));
 }
 
+TEST_F(WriteScopesTest, AHiddenJobOfRootHasTheWritesOfAllHiddenProcesses) {
+  scopes_.Begin(kHandle, {0, 0}, false);
+  scopes_.OnWritten({0, kUser}, InodeId(1));
+  scopes_.OnWritten({12, kUser}, InodeId(2));
+  EXPECT_THAT(Written(), ::testing::ElementsAre(InodeId(1)));
+}
+
 TEST_F(WriteScopesTest, HasTheFilesThatItsProcessMayHaveMappedEarlier) {
   scopes_.OnOpenedMappable(10, {12, kUser}, InodeId(1));
   scopes_.OnOpenedMappable(11, {12, kUser}, InodeId(2));

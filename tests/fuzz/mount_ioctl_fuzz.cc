@@ -192,12 +192,12 @@ class IoctlPlayer {
               has(IoctlStep::kIsTruncated) ? bytes.substr(0, call.bytes.size()) : ViewOf(call));
     CAIRN_CHECK(request.replies == 1);
     if (request.error == 0 && step.command == kSyncScopeRequest) {
-      CAIRN_CHECK(request.output.size() == sizeof(SyncAnswer));
+      CAIRN_CHECK(request.output.size() == sizeof(ScopeAnswer));
       return;
     }
     CAIRN_CHECK(request.output.empty());
     if (step.command == kBeginScopeRequest && has(IoctlStep::kIsTruncated) &&
-        bytes.size() == sizeof(uint32_t)) {
+        bytes.size() == sizeof(ScopeRequest)) {
       CAIRN_CHECK(request.error == 0);
       return;
     }

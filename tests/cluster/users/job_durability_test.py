@@ -59,6 +59,7 @@ def a_loss_counts_however_the_file_has_become_output():
                 f'with cairn.durable("."): {inside}; os.system("{pause}")' + "'")
 
     pause = "echo; cat"
+    await_parent = "while grep -qs State:.[^Z] /proc/$$/status; do :; done"
     scripts = [
         locked(f"{WRITE}; {pause}; cp out copy; rm out"),
         f"{WRITE}; " + locked(f"mv out done; {pause}"),
@@ -68,7 +69,13 @@ def a_loss_counts_however_the_file_has_become_output():
         f"{WRITE}; mkdir d; ln out d; cat out >/dev/null; {pause}; sync out || cairn freeze d",
         f"mkdir d; (cd d; {WRITE}); cp -al d copy; {pause}; cairn txn --rename d done",
         f"{WRITE}; {pause}; sqlite3 db 'CREATE TABLE t(n)' || exit 2; sync .",
-        in_python("", f'subprocess.getoutput("(sleep 0.5; {WRITE}) &")'),
+        in_python("", f'subprocess.getoutput("({await_parent}; {WRITE}) &")'),
+        locked(f"{WRITE}; {pause}; dd if=out of=copy iflag=direct bs=1M; : >out"),
+        locked(f"{WRITE}; exec 3<out; {pause}; rm out; dd of=copy iflag=direct bs=1M <&3"),
+        # Two renamed shells stand in for Docker's daemon and client.
+        "cp /bin/sh docker; cp /bin/sh containerd-shim; sync docker containerd-shim; mkfifo a b; "
+        f"./containerd-shim -c 'cat a; {WRITE}; : >b' & "
+        + locked(f'./docker -c ": >a; cat b; :"; {pause}'),
         "truncate -s 1M out; " + in_python(
             'pages = mmap.mmap(os.open("out", os.O_RDWR), 0)\n'
             "if os.fork(): exit(os.wait()[1] >> 8)",
@@ -96,7 +103,9 @@ def unreachable_files_hold_up_only_what_depends_on_them():
         c.cairn("layout", "set", c.mount / "scratch", "--copies", 1)
         script_as(c, ADA, "for n in $(seq 40); do head -c 20000 out >scratch/$n; done", point)
         script_as(c, 0, "cat scratch/* >/dev/null")
+        script_as(c, ADA, "cp -al scratch linked", point)
         c.kill("chunk", 3)
+        script_as(c, BEN, f"mkdir own; cd own; {WRITE}; sync .", point)
         assert "not all writes" in refusal_of(c, ADA, "cairn txn --rename scratch done", point)
         for user in (ADA, BEN):
             for name, runner in RUNNERS.items():

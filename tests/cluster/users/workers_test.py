@@ -102,7 +102,19 @@ def jobs_run_side_by_side_and_dead_letters_say_why():
         assert "No space" in refusal_of(c, BEN, "cairn queue work q -j 2 -- cat >/dev/full")
 
 
+def a_result_is_whole_and_replaces_no_waiting_job():
+    with shared_host() as c:
+        script_as(c, ADA, """cairn queue create q; cairn queue create next
+            for count in 1 2 5000; do
+                cairn queue put q --name job $count
+                cairn queue work q --once --results next -- sh -c 'seq $(cat); echo x >/dev/stdout'
+            done""")
+        results = [path.read_text().split() for path in (c.mount / "next").iterdir()]
+        assert sorted(map(len, results)) == [2, 3, 5001]
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
-         a_filter_finishes_before_its_job_is_done, jobs_run_side_by_side_and_dead_letters_say_why)
+         a_filter_finishes_before_its_job_is_done, jobs_run_side_by_side_and_dead_letters_say_why,
+         a_result_is_whole_and_replaces_no_waiting_job)

@@ -19,8 +19,35 @@ class SetAttributesTest : public NamespaceTest {
     }
     return command;
   }
+  bool MarkIncomplete(uint64_t generation, uint32_t uid = 0) {
+    v1::Command command;
+    v1::SetAttributesRequest& request = *command.mutable_set_attributes();
+    request.set_inode(fs_.Resolve("/x").value);
+    *request.mutable_caller() = User(uid, uid);
+    request.mutable_mark_incomplete()->set_generation(generation);
+    fs_.Run(command);
+    return fs_.Stat("/x").is_incomplete();
+  }
 };
 CAIRN_OVER_BOTH_STORES(SetAttributesTest);
+
+TEST_P(SetAttributesTest, AFileIsIncompleteUntilItIsEmptiedAndALateMarkIsIgnored) {
+  fs_.MakeFile("/x");
+  const uint64_t generation = fs_.Inode("/x").file().generation();
+  fs_.Commit("/x", 9000, {{0, 1}}, generation);
+  EXPECT_FALSE(MarkIncomplete(generation, /*uid=*/7));
+  EXPECT_TRUE(MarkIncomplete(generation));
+  fs_.Truncate("/x", 5000);
+  EXPECT_TRUE(fs_.Stat("/x").is_incomplete());
+  fs_.Truncate("/x", 0);
+  EXPECT_FALSE(MarkIncomplete(generation));
+}
+
+TEST_P(SetAttributesTest, NoFileIsMarkedBeforeClusterVersion4) {
+  fs_.StartOverAt(3);
+  fs_.MakeFile("/x");
+  EXPECT_FALSE(MarkIncomplete(fs_.Inode("/x").file().generation()));
+}
 
 TEST_P(SetAttributesTest, OnlyTheOwnerChangesTheMode) {
   fs_.MakeFile("/x");

@@ -1,0 +1,197 @@
+#include "client/incomplete_files.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/metadata/conversions.h"
+#include "client/metadata_operations.h"
+#include "common/cluster_version.h"
+#include "common/logging.h"
+#include "common/mount_request.h"
+#include "common/printable.h"
+#include "common/retry.h"
+#include "namespace/snapshot_ids.h"
+
+namespace cairn::client {
+namespace {
+
+constexpr Duration kBackgroundMarkTimeout = std::chrono::seconds(2);  // An unmount waits for it.
+constexpr uint32_t kEntriesPerMarkPage = 1000;
+
+// The usage totals are unavailable during a recount, and in directories that the caller may not
+// read.
+Status IgnoreUnlistable(const Status& status) {
+  const ErrorCode code = status.code();
+  return code == ErrorCode::kAccessDenied || code == ErrorCode::kNotSupported ||
+                 code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound
+             ? OkStatus()
+             : status;
+}
+
+}  // namespace
+
+Status IncompleteFiles::Change(MetadataClient& metadata, const Identity& who,
+                               v1::SetAttributesRequest request) {
+  const InodeId inode(request.inode());
+  *request.mutable_caller() = ToCaller(who);
+  ASSIGN_OR_RETURN(const auto entry, metadata.Change<v1::EntryResponse>(v1::METADATA_SET_ATTRIBUTES,
+                                                                        std::move(request)));
+  if (const FileStatePtr file = mount_.files.Find(inode)) file->writer().LearnOwnChange(entry);
+  mount_.kernel.OnMarkChanged(inode);
+  return OkStatus();
+}
+
+// A mount that may not speak for root speaks for the file's owner.
+Status IncompleteFiles::StoreMark(const LossLog::PendingMark& pending, Deadline deadline) {
+  if (mount_.session.cluster_version() < kSharedHostsClusterVersion)
+    return {ErrorCode::kNotSupported, "marks need cluster version 4"};
+  if (deadline.Passed()) return {ErrorCode::kDeadlineExceeded, "not all losses are recorded yet"};
+  MetadataClient metadata = mount_.metadata.WithTimeout(deadline.Left());
+  v1::SetAttributesRequest request;
+  request.set_inode(pending.file.value);
+  *request.mutable_mark_incomplete() = pending.mark;
+  Status as_root = Change(metadata, {0, 0, {}}, request);
+  if (as_root.code() != ErrorCode::kPermission && as_root.code() != ErrorCode::kAccessDenied)
+    return as_root;
+  ASSIGN_OR_RETURN(const auto file,
+                   metadata.FetchOpenFile(pending.file, mount_.session.Current(), deadline));
+  return Change(metadata, {file.attributes().uid(), ::getegid(), {}}, request);
+}
+
+Status IncompleteFiles::StoreMarks(Deadline deadline, const FileFilter& filter) {
+  LossLog& losses = mount_.session.losses();
+  for (const LossLog::PendingMark& pending : losses.ListPendingMarks()) {
+    if (!filter(pending.file)) continue;
+    Status stored = StoreMark(pending, deadline);
+    if (stored.ok()) stored = mount_.metadata.delegation().Flush(deadline);
+    if (MayRetryUnchanged(stored.code()) || stored.code() == ErrorCode::kCancelled) return stored;
+    if (!stored.ok())
+      LOG_INFO("file not marked as incomplete inode={} cause=\"{}\"", pending.file, stored);
+    losses.OnMarkAnswered(pending, stored.ok());
+  }
+  return OkStatus();
+}
+
+void IncompleteFiles::StoreMarksSoon() {
+  if (is_storing_ || mount_.session.losses().ListPendingMarks().empty()) return;
+  is_storing_ = true;
+  pool_.Submit([this] {
+    (void)StoreMarks(Deadline::After(kBackgroundMarkTimeout)).ok();
+    is_storing_ = false;
+  });
+}
+
+Result<bool> IncompleteFiles::IsIncomplete(InodeId file) {
+  const Result<Entry> entry = files_.GetAttributes(file);
+  RETURN_IF_ERROR(IgnoreUnlistable(internal::StatusOf(entry)));
+  return entry && entry->is_incomplete && entry->attributes.st_nlink > 0;
+}
+
+// With a `first` of 0, a request of root would recall the delegations of all mounts.
+Result<v1::GetUsageResponse> IncompleteFiles::FetchUsage(const Identity& who, InodeId directory,
+                                                         v1::GetUsageRequest::Parts parts,
+                                                         uint64_t first) {
+  v1::GetUsageRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(directory.value);
+  request.set_parts(parts);
+  request.set_first(first);
+  return mount_.metadata.Query<v1::GetUsageResponse>(v1::FILES_GET_USAGE, request);
+}
+
+Status IncompleteFiles::SearchEntries(const Found& directory, uint64_t expected, Search& search) {
+  for (uint64_t cookie = 0; expected > 0;) {
+    ASSIGN_OR_RETURN(
+        const std::vector<DirectoryItem> items,
+        files_.ReadDirectory(search.who, directory.inode, cookie, kEntriesPerMarkPage, true));
+    for (const DirectoryItem& item : items) {
+      if (expected == 0 || search.files.size() == LossLog::kMaxPaths) return OkStatus();
+      if (!S_ISREG(item.attributes.st_mode)) continue;
+      const InodeId inode(item.attributes.st_ino);
+      ASSIGN_OR_RETURN(const bool is_incomplete, IsIncomplete(inode));
+      if (is_incomplete) search.files.push_back({inode, directory.path + item.name});
+      // A file with several links may count in another directory.
+      if (is_incomplete && item.attributes.st_nlink == 1) --expected;
+    }
+    if (items.empty() || items.back().last) break;
+    cookie = items.back().cookie;
+  }
+  return OkStatus();
+}
+
+Status IncompleteFiles::SearchDirectory(const Found& directory, Search& search) {
+  uint64_t total = 0;
+  uint64_t deeper = 0;
+  for (uint64_t first = 1; first != 0;) {
+    ASSIGN_OR_RETURN(
+        const v1::GetUsageResponse usage,
+        FetchUsage(search.who, directory.inode, v1::GetUsageRequest::SUBDIRECTORIES, first));
+    for (const v1::GetUsageResponse::Part& part : usage.parts()) {
+      if (part.sums().incomplete_files() == 0) continue;
+      deeper += part.sums().incomplete_files();
+      search.directories.push_back({InodeId(part.id()), directory.path + part.name() + "/"});
+    }
+    total = usage.total().incomplete_files();
+    first = usage.next();
+  }
+  return SearchEntries(directory, total - std::min(total, deeper), search);
+}
+
+Status IncompleteFiles::Run(InodeId top, Search& search) {
+  if (mount_.session.cluster_version() < kSharedHostsClusterVersion) return OkStatus();
+  ASSIGN_OR_RETURN(const Entry entry, files_.GetAttributes(top));
+  if (entry.is_incomplete) search.files.push_back({top, ""});
+  if (!S_ISDIR(entry.attributes.st_mode) || IsInSnapshot(top)) return OkStatus();
+  const auto usage = FetchUsage(search.who, top, v1::GetUsageRequest::NONE);
+  RETURN_IF_ERROR(IgnoreUnlistable(internal::StatusOf(usage)));
+  search.count = usage ? usage->total().incomplete_files() : 0;
+  if (search.count > 0) search.directories.push_back({top, ""});
+  while (!search.directories.empty() && search.files.size() < LossLog::kMaxPaths) {
+    const Found directory = std::move(search.directories.back());
+    search.directories.pop_back();
+    RETURN_IF_ERROR(IgnoreUnlistable(SearchDirectory(directory, search)));
+  }
+  if (search.count > 0) return OkStatus();
+  // The totals count a file under only one of its names.
+  for (const InodeId file : mount_.session.losses().ListFiles()) {
+    if (std::ranges::count(mount_.session.names().Ancestry(file), top) == 0) continue;
+    ASSIGN_OR_RETURN(const bool is_incomplete, IsIncomplete(file));
+    if (is_incomplete &&
+        (!usage || files_.GetAttributes(file).value_or(Entry()).attributes.st_nlink > 1))
+      search.files.push_back({file, fmt::format("<inode {}>", file)});
+    if (search.files.size() == LossLog::kMaxPaths) break;
+  }
+  return OkStatus();
+}
+
+Result<LostFiles> IncompleteFiles::FindAtOrBelow(const Identity& who, InodeId top) {
+  Search search{who};
+  RETURN_IF_ERROR(Run(top, search));
+  std::string names;
+  for (const Found& file : search.files) {
+    if (!file.path.empty() && names.size() < kMaxNameBytes * 2)
+      names += (names.empty() ? ", such as " : ", ") + Printable(file.path, kMaxNameBytes);
+  }
+  LostFiles lost;
+  lost.count = std::max<uint64_t>(search.count, search.files.size());
+  if (lost.count == 0) return lost;
+  lost.error =
+      Status::Error(ErrorCode::kIoError, "incomplete files remain{}. {}", names, kIncompleteAdvice);
+  return lost;
+}
+
+Status IncompleteFiles::Accept(const Identity& who, InodeId file) {
+  RETURN_IF_ERROR(CheckNotInSnapshot(file));
+  ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
+  v1::SetAttributesRequest request;
+  request.set_inode(file.value);
+  request.set_accept_incomplete(true);
+  ASSIGN_OR_RETURN(const bool is_incomplete, IsIncomplete(file));
+  if (!is_incomplete) return {ErrorCode::kNoData, "the file is not incomplete"};
+  RETURN_IF_ERROR(Change(admitted, who, request));
+  return mount_.metadata.delegation().Flush(Deadline::After(mount_.options.timeout));
+}
+
+}  // namespace cairn::client
