@@ -232,6 +232,8 @@ class Mount final : public MountedFileSystem {
                std::span<const std::byte> data, int flags) override {
     if (file->session == kUnleased) return Status(ErrorCode::kReadOnly, "it is open for reading");
     Status written = reopener_.Run(file, [&](FileHandle& handle) {
+      if (flags == kOfPage)
+        cached_holes_.BeforePageWrite(handle.file(), {offset, offset + data.size()});
       return file_operations_.Write(uid, handle, offset, data, flags);
     });
     if (written.ok()) return written;
@@ -473,6 +475,7 @@ class Mount final : public MountedFileSystem {
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   IncompleteFiles incomplete_{parts_, *this};
   SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_};
+  CachedHoleCheck cached_holes_{parts_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, command_timeout_};
   FileCalls file_calls_{leader_, session_, delegation_, command_timeout_};

@@ -281,6 +281,18 @@ void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {
   });
 }
 
+// The far pages go first. Otherwise the kernel would trail the program, writing what that dirties.
+void KernelInvalidator::OnQuotaFull(const KernelPagesPtr& pages, uint64_t offset,
+                                    const std::function<void()>& done) {
+  pool_.Submit([this, pages, offset, done] {
+    absl::ReaderMutexLock lock(&kernel_mu_);
+    for (uint64_t ahead = uint64_t{1} << 40; kernel_ != nullptr && ahead >= 1U << 20; ahead /= 2)
+      kernel_->ForgetPages(pages->inode_, offset + ahead, offset + 2 * ahead);
+    if (kernel_ != nullptr) kernel_->ForgetPages(pages->inode_);
+    done();
+  });
+}
+
 void KernelInvalidator::OnWriteFailed(KernelPages& pages) {
   {
     absl::MutexLock lock(&pages.mu_);

@@ -131,6 +131,15 @@ def no_command_prints_the_escape_sequences_of_a_name():
         assert "\x1b" not in printed, [line for line in printed.splitlines() if "\x1b" in line]
 
 
+def a_mapping_that_was_read_first_is_stopped_by_the_quota_too():
+    with shared_host() as c:
+        c.cairn("quota", "set", "--user", ADA, "--bytes", "20M")
+        read_first = FILL_MAPPING.replace("for mebibyte", 'mapping.find(b"x")\nfor mebibyte')
+        filled = script_as(c, ADA, "ulimit -c 0; " + read_first, check=False)
+        print(f"{filled.stdout.split()[-1]} MiB were stored under a quota of 20")
+        assert filled.returncode == -signal.SIGBUS
+
+
 if __name__ == "__main__":
     main(an_export_gets_neither_earlier_trash_nor_the_administrators_snapshots,
          a_freeze_binds_no_file_of_a_colleague_and_is_listed,
@@ -138,4 +147,5 @@ if __name__ == "__main__":
          a_mapping_gets_sigbus_beyond_its_quota_and_keeps_its_pages,
          a_worker_leaves_the_jobs_that_it_may_not_remove,
          waiting_commands_of_one_user_do_not_delay_another,
-         no_command_prints_the_escape_sequences_of_a_name)
+         no_command_prints_the_escape_sequences_of_a_name,
+         a_mapping_that_was_read_first_is_stopped_by_the_quota_too)
