@@ -109,8 +109,13 @@ class CommandWatch {
   // Their output is a part of the command's, so cutting it short is a failure.
   EndCause AwaitFilters() {
     std::this_thread::sleep_for(kFiltersStartWithin);
+    KillChildrenExceptFilters(SIGTERM);  // A background `git gc`, say, must remove its lock files.
+    for (const Deadline end = Deadline::After(std::chrono::seconds(1));
+         ReapChildren() && !end.Passed();) {
+      if (const std::optional<EndCause> cause = Wait()) return *cause;
+    }
     for (const Deadline end = Deadline::After(kCleanUpTime);
-         ReapChildren() && KillChildrenExceptFilters();) {
+         ReapChildren() && KillChildrenExceptFilters(SIGKILL);) {
       if (end.Passed()) return EndCause::kTimedOut;
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }
@@ -185,12 +190,14 @@ void KeepConfirming(const GuardedCommand& command, int guard, const absl::Notifi
 // Returns nothing if the guard has died.
 std::optional<CommandEnd> AwaitGuard(int guard, const HeldSignals& signals) {
   int stop_signal = 0;
+  bool is_interrupted = false;
   std::array<pollfd, 2> events{{{guard, POLLIN, 0}, {signals.descriptor(), POLLIN, 0}}};
   while (events[0].revents == 0) {
     ::poll(events.data(), events.size(), -1);
     const std::optional<HeldSignals::Signal> signal = signals.Take(Duration::zero());
     if (!signal) continue;
     if (IsStopSignal(signal->number)) stop_signal = signal->number;
+    is_interrupted |= signal->is_from_terminal && signal->number == SIGINT;
     if (!signal->is_from_terminal) SendPacket(guard, GuardOrder{.signal = signal->number});
   }
   CommandEnd end;
@@ -198,6 +205,9 @@ std::optional<CommandEnd> AwaitGuard(int guard, const HeldSignals& signals) {
   for (int attempt = 0; attempt < 2; ++attempt) {
     if (!ReceivePacket(guard, end)) continue;
     end.stop_signal = stop_signal;
+    // A shell stops its script only if this process dies of Ctrl-C too. The signal is held for now.
+    if (is_interrupted && end.exit_code == 128 + SIGINT && ::signal(SIGINT, SIG_DFL) != SIG_ERR)
+      ::kill(::getpid(), SIGINT);
     return end;
   }
   return std::nullopt;

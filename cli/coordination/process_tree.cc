@@ -87,7 +87,7 @@ void EndAllDescendants() {
   }
 }
 
-bool KillChildrenExceptFilters() {
+bool KillChildrenExceptFilters(int signal) {
   const auto input_of = [](pid_t process) {
     std::error_code error;
     return std::filesystem::read_symlink(fmt::format("/proc/{}/fd/0", process), error).string();
@@ -99,7 +99,7 @@ bool KillChildrenExceptFilters() {
     const std::string input = input_of(child->second);
     const bool is_filter = input.starts_with("pipe:") && input != input_of(::getpid()) &&
                            ::getsid(child->second) == ::getsid(0);
-    if (!is_filter) ::kill(child->second, SIGKILL);
+    if (!is_filter) ::kill(child->second, signal);
     has_filter |= is_filter;
   }
   return has_filter;

@@ -18,7 +18,7 @@ void EndAllDescendants();
 
 // Kills the children, except those that read from a pipe other than this process's own input. Such
 // a filter, as in `tee >(gzip >out)`, ends by itself. Returns whether there is one.
-bool KillChildrenExceptFilters();
+bool KillChildrenExceptFilters(int signal);
 
 // Returns SIGTERM, SIGINT, SIGHUP or SIGQUIT if it is pending for the process, or 0.
 int PendingStopSignal(pid_t process);
