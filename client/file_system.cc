@@ -150,6 +150,8 @@ class Mount final : public MountedFileSystem {
   }
   Result<Entry> Link(const Identity& who, InodeId inode, InodeId new_parent,
                      std::string_view new_name) override {
+    RETURN_IF_ERROR(
+        selective_.SyncBeforeNaming(new_parent, new_name, [&] { return GetAttributes(inode); }));
     return Noted(new_parent, new_name, metadata_operations_.Link(who, inode, new_parent, new_name));
   }
   Status Unlink(const Identity& who, InodeId parent, std::string_view name) override {
@@ -160,6 +162,8 @@ class Mount final : public MountedFileSystem {
   }
   Status Rename(const Identity& who, InodeId parent, std::string_view name, InodeId new_parent,
                 std::string_view new_name, uint32_t flags) override {
+    RETURN_IF_ERROR(selective_.SyncBeforeNaming(new_parent, new_name,
+                                                [&] { return Lookup(who, parent, name); }));
     RETURN_IF_ERROR(metadata_operations_.Rename(who, parent, name, new_parent, new_name, flags));
     session_.names().NoteRename(parent, name, new_parent, new_name, (flags & RENAME_EXCHANGE) != 0);
     return OkStatus();
@@ -245,10 +249,13 @@ class Mount final : public MountedFileSystem {
   Status Flush(const OpenFilePtr& file) override {
     if (file->session == kUnleased) return OkStatus();
     const OpenFilePtr handle = reopener_.Newest(file);
+    const bool writes = (file->flags & O_ACCMODE) != O_RDONLY;
+    const Status synced =
+        writes ? selective_.SyncIfJob(FileHandle::Of(handle).writer()) : OkStatus();
     Status flushed = file_operations_.Flush(FileHandle::Of(handle));
     // The kernel releases the handle only after close(2) has returned.
-    if ((file->flags & O_ACCMODE) != O_RDONLY) unsynced_.Track(FileHandle::Of(handle).writer());
-    return flushed;
+    if (writes) unsynced_.Track(FileHandle::Of(handle).writer());
+    return flushed.ok() ? synced : flushed;
   }
   Status Fsync(const OpenFilePtr& file) override { return Sync(file, SyncScope::kDataAndTimes); }
   Status Fdatasync(const OpenFilePtr& file) override { return Sync(file, SyncScope::kData); }
@@ -314,9 +321,17 @@ class Mount final : public MountedFileSystem {
   Status AcceptIncomplete(const Identity& who, InodeId inode) override {
     return incomplete_.Accept(ForClusterVersion(who), inode);
   }
-  Status SyncIfUnnamed(const OpenFilePtr& file) override {
-    if (file->session == kUnleased) return OkStatus();
-    return SelectiveSync::SyncIfUnnamed(FileHandle::Of(reopener_.Newest(file)).writer());
+  Result<LostFiles> CheckReadBack(const FileRange& range, bool is_copy,
+                                  uint64_t last_earlier_loss) override {
+    if (range.file->session == kUnleased) return LostFiles();
+    const ByteRange bytes{range.offset, range.offset + range.length};
+    return selective_.CheckReadBack(FileHandle::Of(reopener_.Newest(range.file)).writer(),
+                                    is_copy ? std::nullopt : std::optional(bytes),
+                                    last_earlier_loss);
+  }
+  void SyncSoon(const std::vector<InodeId>& files) override { write_back_.SyncSoon(files); }
+  void StoreHistorySoon(const Identity& who, InodeId lock, const std::string& history) override {
+    incomplete_.StoreHistorySoon(ForClusterVersion(who), lock, history);
   }
   std::vector<InodeId> ListUnconfirmed(const WrittenFiles& files) override {
     return selective_.ListUnconfirmed(files);
@@ -474,7 +489,7 @@ class Mount final : public MountedFileSystem {
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   IncompleteFiles incomplete_{parts_, *this};
-  SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_};
+  SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_};
   CachedHoleCheck cached_holes_{parts_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, command_timeout_};
@@ -511,6 +526,7 @@ Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource act
     file_operations_.BeforeSessionLoss(lost);
   });
   session_.AfterLoss([this] { reopener_.AfterSessionLoss(); });
+  session_.AfterReclaim([this] { write_back_.SyncClosedSoon(); });
 }
 
 LockManager::Handles Mount::LockHandles() {

@@ -388,8 +388,17 @@ class MountedFileSystem {
   }
   // Clears the mark of an incomplete file.
   virtual Status AcceptIncomplete(const Identity& /*who*/, InodeId /*inode*/) { return OkStatus(); }
-  // Syncs the stored writes of a file without a name, which all other syncs leave out.
-  virtual Status SyncIfUnnamed(const OpenFilePtr& /*file*/) { return OkStatus(); }
+  // Returns whether bytes that were just read may lack writes of this mount. It syncs the file only
+  // if their placement group has changed since the write, or if the bytes were copied instead.
+  virtual Result<LostFiles> CheckReadBack(const FileRange& /*range*/, bool /*is_copy*/,
+                                          uint64_t /*last_earlier_loss*/) {
+    return LostFiles();
+  }
+  // Syncs the files in the background.
+  virtual void SyncSoon(const std::vector<InodeId>& /*files*/) {}
+  // Sets kHistoryAttribute in the background, as soon as a leader answers.
+  virtual void StoreHistorySoon(const Identity& /*who*/, InodeId /*lock*/,
+                                const std::string& /*history*/) {}
   // Lists those of the files that are not on disk or have lost writes.
   virtual std::vector<InodeId> ListUnconfirmed(const WrittenFiles& /*files*/) { return {}; }
   // Returns the printable path in the cluster, as far as the mount knows it.

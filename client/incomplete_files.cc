@@ -34,13 +34,17 @@ Status IgnoreUnlistable(const Status& status) {
 
 Status IncompleteFiles::Change(MetadataClient& metadata, const Identity& who,
                                v1::SetAttributesRequest request) {
-  const InodeId inode(request.inode());
   *request.mutable_caller() = ToCaller(who);
   ASSIGN_OR_RETURN(const auto entry, metadata.Change<v1::EntryResponse>(v1::METADATA_SET_ATTRIBUTES,
                                                                         std::move(request)));
+  LearnOwnChange(entry);
+  return OkStatus();
+}
+
+void IncompleteFiles::LearnOwnChange(const v1::EntryResponse& entry) {
+  const InodeId inode(entry.attributes().inode());
   if (const FileStatePtr file = mount_.files.Find(inode)) file->writer().LearnOwnChange(entry);
   mount_.kernel.OnMarkChanged(inode);
-  return OkStatus();
 }
 
 // A mount that may not speak for root speaks for the file's owner.
@@ -83,6 +87,25 @@ void IncompleteFiles::StoreMarksSoon() {
   });
 }
 
+void IncompleteFiles::StoreHistorySoon(const Identity& who, InodeId lock,
+                                       const std::string& history) {
+  v1::SetXattrRequest request;
+  *request.mutable_caller() = ToCaller(who);
+  request.set_inode(lock.value);
+  request.set_name(kHistoryAttribute);
+  request.set_value(history);
+  if (mount_.options.read_only) return;
+  pool_.Submit([this, request] { StoreHistory(request); });
+}
+
+void IncompleteFiles::StoreHistory(const v1::SetXattrRequest& request) {
+  const auto entry = mount_.metadata.WithTimeout(kBackgroundMarkTimeout)
+                         .Change<v1::EntryResponse>(v1::METADATA_SET_XATTR, request);
+  if (entry) return LearnOwnChange(*entry);
+  if (MayRetryUnchanged(entry.error().code()))
+    pool_.RunAfter(kBackgroundMarkTimeout / 10, [this, request] { StoreHistory(request); });
+}
+
 Result<bool> IncompleteFiles::IsIncomplete(InodeId file) {
   const Result<Entry> entry = files_.GetAttributes(file);
   RETURN_IF_ERROR(IgnoreUnlistable(internal::StatusOf(entry)));
@@ -98,6 +121,7 @@ Result<v1::GetUsageResponse> IncompleteFiles::FetchUsage(const Identity& who, In
   request.set_inode(directory.value);
   request.set_parts(parts);
   request.set_first(first);
+  request.set_finds_linked_incomplete(parts == v1::GetUsageRequest::NONE);
   return mount_.metadata.Query<v1::GetUsageResponse>(v1::FILES_GET_USAGE, request);
 }
 
@@ -153,14 +177,17 @@ Status IncompleteFiles::Run(InodeId top, Search& search) {
     search.directories.pop_back();
     RETURN_IF_ERROR(IgnoreUnlistable(SearchDirectory(directory, search)));
   }
-  if (search.count > 0) return OkStatus();
-  // The totals count a file under only one of its names.
+  const auto add = [&](InodeId file) {
+    search.files.push_back({file, fmt::format("<inode {}>", file)});
+  };
+  if (usage) {
+    for (const uint64_t file : usage->linked_incomplete()) add(InodeId(file));
+    return OkStatus();
+  }
   for (const InodeId file : mount_.session.losses().ListFiles()) {
     if (std::ranges::count(mount_.session.names().Ancestry(file), top) == 0) continue;
     ASSIGN_OR_RETURN(const bool is_incomplete, IsIncomplete(file));
-    if (is_incomplete &&
-        (!usage || files_.GetAttributes(file).value_or(Entry()).attributes.st_nlink > 1))
-      search.files.push_back({file, fmt::format("<inode {}>", file)});
+    if (is_incomplete) add(file);
     if (search.files.size() == LossLog::kMaxPaths) break;
   }
   return OkStatus();

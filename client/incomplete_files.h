@@ -25,6 +25,8 @@ class IncompleteFiles {
   Status StoreMarks(Deadline deadline, const FileFilter& filter = EveryFile);
   // Does that in the background.
   void StoreMarksSoon();
+  // As in MountedFileSystem.
+  void StoreHistorySoon(const Identity& who, InodeId lock, const std::string& history);
 
   // The error names the first few that the caller may list, relative to `top`.
   Result<LostFiles> FindAtOrBelow(const Identity& who, InodeId top);
@@ -44,6 +46,8 @@ class IncompleteFiles {
 
   Status StoreMark(const LossLog::PendingMark& pending, Deadline deadline);
   Status Change(MetadataClient& metadata, const Identity& who, v1::SetAttributesRequest request);
+  void StoreHistory(const v1::SetXattrRequest& request);
+  void LearnOwnChange(const v1::EntryResponse& entry);
   Status Run(InodeId top, Search& search);
   Status SearchDirectory(const Found& directory, Search& search);
   Status SearchEntries(const Found& directory, uint64_t expected, Search& search);

@@ -103,6 +103,8 @@ FileWriter::Reconciled MetadataOperations::Reconcile(v1::EntryResponse& response
                        *response.mutable_attributes());
   }
   mount_.access_times.Overlay(*response.mutable_attributes());
+  if (response.attributes().is_queue())
+    mount_.session.names().NoteQueue(InodeId(response.attributes().inode()));
   return shown;
 }
 

@@ -1,6 +1,7 @@
 #include "client/selective_sync.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "client/moved_files.h"
 
@@ -61,11 +62,62 @@ Status SelectiveSync::SyncClosedBelow(InodeId directory, Duration timeout) {
   return write_back_.SyncClosed(files, timeout);
 }
 
-Status SelectiveSync::SyncIfUnnamed(FileWriter& writer) {
-  if (!writer.IsUnlinked() && writer.CommittedAttributes().links() > 0) return OkStatus();
-  WriteErrors::Cursor errors = writer.ErrorCursorForNewHandle();
-  if (writer.Unsynced().HasOwnWrites()) RETURN_IF_ERROR(writer.Sync());
-  return writer.TakeError(errors);
+// A read succeeds only under the current epoch, and a loss of power begins a new one.
+bool SelectiveSync::HasEpochChanged(const FileWriter& writer, ByteRange bytes) const {
+  if (bytes.begin >= bytes.end) return false;
+  const UnsyncedChunks chunks = writer.Unsynced();
+  const uint64_t last = (bytes.end - 1) / writer.chunk_size();
+  for (uint64_t index = bytes.begin / writer.chunk_size(); index <= last; ++index) {
+    const auto next = chunks.runs().upper_bound(index);
+    if (next == chunks.runs().begin()) continue;
+    const UnsyncedChunks::Run& run = std::prev(next)->second;
+    if (index >= run.end || run.oldest == kNoOwnWrite) continue;
+    const Result<Route> route = map_.Get(writer.layout(), static_cast<uint32_t>(index));
+    if (!route || route->epoch != run.oldest) return true;
+  }
+  return false;
+}
+
+Result<LostFiles> SelectiveSync::CheckReadBack(FileWriter& writer, std::optional<ByteRange> bytes,
+                                               uint64_t last_earlier_loss) {
+  if (bytes ? HasEpochChanged(writer, *bytes) : writer.Unsynced().HasOwnWrites())
+    RETURN_IF_ERROR(writer.Sync());
+  if (writer.IsUnlinked()) {
+    const Status lost = writer.LastLoss();
+    return lost.ok() ? LostFiles() : LostFiles{1, lost, {"<a removed file>"}};
+  }
+  const LossLog& losses = mount_.session.losses();
+  if (!losses.MayHaveLost(writer.id())) return LostFiles();
+  // The file may have been rewritten or accepted since.
+  if (losses.IsMarked(writer.id()) && !writer.CommittedAttributes().is_incomplete())
+    return LostFiles();
+  return losses.ListOf({{writer.id()}, last_earlier_loss});
+}
+
+Status SelectiveSync::SyncOne(InodeId file) {
+  const WrittenFiles files{{file}, mount_.session.losses().newest()};
+  ASSIGN_OR_RETURN(const LostFiles lost, SyncWritten(files, mount_.options.timeout));
+  return lost.error;
+}
+
+// The contents of a smaller file are committed with its inode.
+Status SelectiveSync::SyncIfJob(FileWriter& writer) {
+  if (!mount_.session.names().IsJob(writer.id()) || !writer.NeedsSync()) return OkStatus();
+  if (writer.Size() <= kMaxInlineBytes && writer.CommittedChunks().empty()) return OkStatus();
+  RETURN_IF_ERROR(writer.Flush());
+  RETURN_IF_ERROR(writer.Sync());
+  return incomplete_.StoreMarks(Deadline::After(mount_.options.timeout),
+                                [&](InodeId file) { return file == writer.id(); });
+}
+
+Status SelectiveSync::SyncBeforeNaming(InodeId directory, std::string_view name,
+                                       absl::FunctionRef<Result<Entry>()> look_up) {
+  if (!mount_.session.names().MakesJob(directory, name)) return OkStatus();
+  const struct stat source = look_up().value_or(Entry()).attributes;
+  const InodeId file(source.st_ino);
+  const bool has_chunks =
+      S_ISREG(source.st_mode) && std::cmp_greater(source.st_size, kMaxInlineBytes);
+  return has_chunks && !write_back_.IsSettled(file) ? SyncOne(file) : OkStatus();
 }
 
 std::vector<InodeId> SelectiveSync::ListUnconfirmed(const WrittenFiles& files) const {

@@ -1,8 +1,10 @@
 // Syncs the files of one job, directory or published tree, and waits for no others (decision 0060).
 #pragma once
 
+#include <optional>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "client/incomplete_files.h"
 #include "client/write_back.h"
 
@@ -12,22 +14,31 @@ namespace cairn::client {
 class SelectiveSync {
  public:
   SelectiveSync(const MountParts& mount, MountedFileSystem& files, UnsyncedFiles& unsynced,
-                WriteBack& write_back, IncompleteFiles& incomplete)
+                WriteBack& write_back, IncompleteFiles& incomplete, const ClusterMapCache& map)
       : mount_(mount),
         files_(files),
         unsynced_(unsynced),
         write_back_(write_back),
-        incomplete_(incomplete) {}
+        incomplete_(incomplete),
+        map_(map) {}
 
   Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout);
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId top, Duration timeout);
   // Syncs the closed files below the directory. It costs no request if there are none.
   Status SyncClosedBelow(InodeId directory, Duration timeout);
-  static Status SyncIfUnnamed(FileWriter& writer);
+  Result<LostFiles> CheckReadBack(FileWriter& writer, std::optional<ByteRange> bytes,
+                                  uint64_t last_earlier_loss);
+  // A worker on another host could not tell that a job has lost writes. So these two sync a file
+  // before its close, or its new name, makes it one.
+  Status SyncIfJob(FileWriter& writer);
+  Status SyncBeforeNaming(InodeId directory, std::string_view name,
+                          absl::FunctionRef<Result<Entry>()> look_up);
   std::vector<InodeId> ListUnconfirmed(const WrittenFiles& files) const;
 
  private:
   Status SyncAndMark(const FileFilter& filter, Duration timeout);
+  bool HasEpochChanged(const FileWriter& writer, ByteRange bytes) const;
+  Status SyncOne(InodeId file);
   bool IsKnownBelow(InodeId file, InodeId top) const;
 
   const MountParts& mount_;
@@ -35,6 +46,7 @@ class SelectiveSync {
   UnsyncedFiles& unsynced_;
   WriteBack& write_back_;
   IncompleteFiles& incomplete_;
+  const ClusterMapCache& map_;
 };
 
 }  // namespace cairn::client

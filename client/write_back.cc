@@ -17,6 +17,7 @@ namespace cairn::client {
 namespace {
 
 constexpr Duration kBackgroundSyncTimeout = std::chrono::seconds(10);
+constexpr Duration kUrgentSyncTimeout = std::chrono::seconds(2);
 constexpr Duration kSyncAheadPause = std::chrono::milliseconds(20);
 constexpr Duration kSyncAheadBatchTime = SendWindow::kDrainTime;
 constexpr Duration kBacklogRecheck = std::chrono::milliseconds(100);
@@ -291,6 +292,33 @@ Status WriteBack::SyncReopened(const std::vector<File>& files, Deadline deadline
 }
 
 // ---- In the background ----
+
+void WriteBack::SyncSoon(const std::vector<InodeId>& files) {
+  const BootTime end = SystemClock().Now() + 2 * mount_.options.buffers.unsynced_age;
+  const absl::MutexLock lock(&mu_);
+  if (urgent_.empty() && !files.empty()) pool_.Submit([this] { SyncUrgent(); });
+  for (const InodeId file : files) urgent_[file] = end;
+}
+
+void WriteBack::SyncClosedSoon() {
+  std::vector<InodeId> files;
+  for (const File& file : unsynced_.All()) files.push_back(file.writer->id());
+  SyncSoon(files);
+}
+
+void WriteBack::SyncUrgent() {
+  absl::ReleasableMutexLock copying(&mu_);
+  const absl::flat_hash_map<InodeId, BootTime> files = urgent_;
+  copying.Release();
+  const Status synced = SyncAccepted(Deadline::After(kUrgentSyncTimeout),
+                                     [&](InodeId file) { return files.contains(file); });
+  const BootTime now = SystemClock().Now();
+  const absl::MutexLock lock(&mu_);
+  for (const auto& [file, end] : files) {
+    if (urgent_.at(file) == end && (synced.ok() || end < now)) urgent_.erase(file);
+  }
+  if (!urgent_.empty()) pool_.RunAfter(kBacklogRecheck, [this] { SyncUrgent(); });
+}
 
 void WriteBack::OnFileAdded(size_t unsynced_files) {
   const BufferLimits& limits = mount_.options.buffers;

@@ -37,6 +37,10 @@ class WriteBack {
   bool IsSettled(InodeId inode) const;
   Deadline AwaitBacklog(Duration timeout, const FileFilter& filter = EveryFile);
 
+  // These two discover a loss before other hosts rely on the files: after their job was killed, and
+  // when the servers may have lost power. They do not block.
+  void SyncSoon(const std::vector<InodeId>& files);
+  void SyncClosedSoon();
   // Schedules the background sync. It does not block.
   void OnFileAdded(size_t unsynced_files);
   // A program that syncs its closed files one by one would wait a round trip and a flush for each.
@@ -62,6 +66,7 @@ class WriteBack {
   void SyncOldFiles();
   void OnTimer();
   void SyncAhead();
+  void SyncUrgent();
 
   const MountParts& mount_;
   UnsyncedFiles& unsynced_;
@@ -70,8 +75,12 @@ class WriteBack {
   std::atomic<bool> making_room_{false};
   FsyncPattern fsyncs_;
   std::atomic<bool> syncing_ahead_{false};
-  // One thread each serves the timer, makes room, syncs ahead and waits for the kernel.
-  ThreadPool pool_{"client-sync", 4};
+  absl::Mutex mu_;
+  // With the time at which each is left to the timer. A task is running while there are any.
+  absl::flat_hash_map<InodeId, BootTime> urgent_ ABSL_GUARDED_BY(mu_);
+  // One thread each serves the timer and the urgent files, makes room, syncs ahead and waits for
+  // the kernel.
+  ThreadPool pool_{"client-sync", 5};
 };
 
 }  // namespace cairn::client

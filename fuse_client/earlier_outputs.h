@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
@@ -12,16 +12,27 @@
 
 namespace cairn::fuse {
 
-// A history is the number of files that an attempt wrote, and the inodes that it could not confirm.
-// Inode 0 stands for any file of the user. Thread-safe.
+struct JobDescription {
+  uint64_t id = 0;  // These two are as in ScopeRequest.
+  bool repeats_work = false;
+  std::string history{};
+  // If set, it stores the history of a job that has ended without a finished sync.
+  std::function<void(const std::string&)> store_history{};
+};
+
+// A history has the job's id, the number of files that it wrote, and the inodes that it could not
+// confirm. Inode 0 stands for any file of the user. Thread-safe.
 class EarlierOutputs {
  public:
-  EarlierOutputs(MountedFileSystem& files, uint32_t uid, std::string_view history, bool is_queued);
+  EarlierOutputs(MountedFileSystem& files, uint32_t uid, const JobDescription& job);
 
   bool empty() const;
-  bool MayInclude(const Entry& entry) const;
-  // A process of the job has looked up such a file.
+  bool Contains(InodeId file) const;
+  // These two are for calls by the job's processes.
   void OnLookedUp(const Entry& entry);
+  // A log or a database stays marked, but the job that goes on writing it has not skipped it.
+  void OnModified(InodeId file);
+
   // To be called when the job has ended. Returns the files that it relies on.
   std::vector<InodeId> Finish(uint64_t files_written);
   // Returns those of them that are incomplete. REQUIRES: they are synced.
@@ -30,18 +41,20 @@ class EarlierOutputs {
   std::string Describe(const std::vector<InodeId>& unconfirmed) const;
 
  private:
-  struct Output {
-    timespec modify_time{};  // Before this attempt.
-    bool is_relied_on = false;
+  struct Attempt {
+    uint64_t job = 0;
+    uint64_t files_written = 0;
   };
+  enum class Use { kNone, kReliedOn, kModified };
 
   MountedFileSystem& files_;
   const uint32_t uid_;
-  const bool is_queued_;
+  const bool repeats_work_;
+  bool includes_any_ = false;  // Only the constructor sets these two.
+  Attempt last_;
   mutable absl::Mutex mu_;  // Not held while the file system is called.
-  bool includes_any_ ABSL_GUARDED_BY(mu_) = false;
-  uint64_t files_written_ ABSL_GUARDED_BY(mu_) = 0;
-  std::map<InodeId, Output> outputs_ ABSL_GUARDED_BY(mu_);
+  Attempt own_ ABSL_GUARDED_BY(mu_);
+  std::map<InodeId, Use> outputs_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::fuse

@@ -27,10 +27,10 @@ void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_
       HandlesOf(request).Add(std::make_shared<Handle>(Handle{std::move(opened.file), is_writable}));
   file->keep_cache = opened.entry.keep_cache ? 1 : 0;
   const fuse_ino_t inode = opened.entry.attributes.st_ino;
-  if (is_writable) NoteWritten(request, inode);
-  if ((file->flags & O_ACCMODE) != O_RDWR) return;
-  ScopesOf(request).OnOpenedMappable(
-      file->fh, {KernelLink::CallingThread(), KernelLink::CallingUser()}, InodeOf(inode));
+  const bool is_mappable = (file->flags & O_ACCMODE) == O_RDWR;
+  if (is_writable) NoteWritten(request, inode, /*changes_bytes=*/is_mappable);
+  if (!is_mappable) return;
+  ScopesOf(request).OnOpenedMappable(file->fh, CallingActor(), InodeOf(inode));
 }
 
 // Also called when the reply to an open was refused (the caller was killed): no release will come.
@@ -80,11 +80,17 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
 
 void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
-  if ((file->flags & O_TRUNC) != 0)
-    ScopesOf(request).BeforeRemoval([&] { return files.GetAttributes(InodeOf(inode)); });
   Result<MountedFileSystem::Opened> opened =
       files.Open(CallerOf(request), InodeOf(inode), file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
+  if ((file->flags & O_ACCMODE) == O_RDONLY) {
+    const Status checked = ScopesOf(request).CheckRead(CallingActor(), InodeOf(inode),
+                                                       {opened->file, 0, 0}, /*is_writable=*/false);
+    if (!checked.ok()) {
+      files.Release(std::move(opened->file));
+      return ReplyStatus(request, checked);
+    }
+  }
   BeforeOpenReply(request, InodeOf(inode));
   MountContext& mount = ContextOfFile(request);
   PutHandle(request, *opened, file);
@@ -105,10 +111,13 @@ Status AdmitPages(fuse_req_t request, size_t size, off_t offset, const fuse_file
 void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_file_info* file) {
   if (const Status admitted = AdmitPages(request, size, offset, file); !admitted.ok())
     return ReplyStatus(request, admitted);
-  Result<std::vector<Payload>> slices =
-      FileSystemOf(request).Read(FileOf(file), static_cast<uint64_t>(offset), size);
+  const MountedFileSystem::FileRange range{FileOf(file), static_cast<uint64_t>(offset), size};
+  const bool is_writable = HandleOf(file)->is_writable;
+  Result<std::vector<Payload>> slices = FileSystemOf(request).Read(range.file, range.offset, size);
   if (!slices.has_value()) return ReplyStatus(request, slices.error());
-  ScopesOf(request).OnRead(InodeOf(inode), FileOf(file));
+  const Status checked =
+      ScopesOf(request).CheckRead(CallingActor(), InodeOf(inode), range, is_writable);
+  if (!checked.ok()) return ReplyStatus(request, checked);
   std::vector<iovec> pieces;
   pieces.reserve(slices->size());
   for (const Payload& slice : *slices) {
@@ -145,6 +154,7 @@ void Sync(fuse_req_t request, fuse_ino_t, int only_data, fuse_file_info* file) {
 }
 
 void Release(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
+  ScopesOf(request).OnReleased(file->fh);  // The lock's next holder needs the history.
   FileSystemOf(request).locks().ReleaseFile(HandleOf(file)->file);
   KernelLinkOf(request).calls().KeepForAbandoned(
       InodeOf(inode), CloseHandle(ContextOfFile(request), file));

@@ -42,9 +42,12 @@ WriteScopes& ScopesOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->scopes;
 }
 
-void NoteWritten(fuse_req_t request, fuse_ino_t inode) {
-  ScopesOf(request).OnWritten({KernelLink::CallingThread(), KernelLink::CallingUser()},
-                              InodeOf(inode));
+WriteScopes::Actor CallingActor() {
+  return {KernelLink::CallingThread(), KernelLink::CallingUser()};
+}
+
+void NoteWritten(fuse_req_t request, fuse_ino_t inode, bool changes_bytes) {
+  ScopesOf(request).OnWritten(CallingActor(), InodeOf(inode), changes_bytes);
 }
 
 KernelNames& NamesOf(fuse_req_t request) {

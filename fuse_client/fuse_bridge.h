@@ -45,7 +45,8 @@ KernelNames& NamesOf(fuse_req_t request);
 DeletionTracker& DeletionsOf(fuse_req_t request);
 WriteScopes& ScopesOf(fuse_req_t request);
 // Records for the scopes that the caller has written the file.
-void NoteWritten(fuse_req_t request, fuse_ino_t inode);
+void NoteWritten(fuse_req_t request, fuse_ino_t inode, bool changes_bytes = true);
+WriteScopes::Actor CallingActor();
 
 // REQUIRES: `directory` is the handle of one.
 std::shared_ptr<DescriptorCalls> CallsOf(const fuse_file_info* directory);

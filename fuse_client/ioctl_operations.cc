@@ -9,6 +9,7 @@
 #include "client/file_locks.h"
 #include "common/backoff.h"
 #include "common/mount_request.h"
+#include "fuse_client/command_caller.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/mount_end.h"
@@ -72,12 +73,19 @@ SyncAnswer MakeAnswer(fuse_req_t request, const SyncResult& result, bool with_pa
   return answer;
 }
 
-void BeginScope(fuse_req_t request, const fuse_file_info* file, const void* input) {
+void BeginScope(fuse_req_t request, InodeId inode, const fuse_file_info* file, const void* input) {
   ScopeRequest scope;
   std::memcpy(&scope, input, sizeof(scope));
   scope.history.back() = '\0';
+  JobDescription job{scope.job, scope.repeats_work != 0, scope.history.data()};
+  if (scope.stores_history != 0) {
+    job.store_history = [&files = FileSystemOf(request), inode,
+                         who = IdentifyCommandCaller(request)](const std::string& history) {
+      if (who) files.StoreHistorySoon(*who, inode, history);
+    };
+  }
   ScopesOf(request).Begin(file->fh, {KernelLink::CallingThread(), KernelLink::CallingUser()},
-                          scope.includes_all != 0, scope.history.data(), scope.is_queued != 0);
+                          scope.includes_all != 0, job);
   fuse_reply_ioctl(request, 0, nullptr, 0);
 }
 
@@ -115,7 +123,7 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
     return AnswerLockTokenRequest(request, file);
   }
   if (command == kBeginScopeRequest && input_size == sizeof(ScopeRequest))
-    return BeginScope(request, file, input);
+    return BeginScope(request, InodeOf(inode), file, input);
   if (command == kSyncScopeRequest) return SyncScope(request, file);
   if (command != kWriteBackRequest && command != kDurableNamesRequest &&
       command != kResumeRequest) {

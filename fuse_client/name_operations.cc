@@ -50,8 +50,7 @@ void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
   const Result<Entry> entry = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
     return files.Lookup(who, InodeOf(parent), name);
   });
-  if (entry)
-    ScopesOf(request).OnLookedUp({KernelLink::CallingThread(), KernelLink::CallingUser()}, *entry);
+  if (entry) ScopesOf(request).OnLookedUp(CallingActor(), *entry);
   KernelNames& names = NamesOf(request);
   if (entry && entry->name_valid > Duration::zero()) {
     return ReplyEntry(request, lookup, entry,
@@ -100,7 +99,7 @@ void MakeSymlink(fuse_req_t request, const char* target, fuse_ino_t parent, cons
 void Link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const char* new_name) {
   const Result<Entry> linked =
       FileSystemOf(request).Link(CallerOf(request), InodeOf(inode), InodeOf(new_parent), new_name);
-  NoteWritten(request, inode);
+  NoteWritten(request, inode, /*changes_bytes=*/false);
   ReplyEntry(request, OrFromPin(request, inode, linked, RemovedMeanwhile));
 }
 
@@ -110,8 +109,6 @@ void Unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
       const Result<Entry> entry = FileSystemOf(request).Lookup(who, InodeOf(parent), name);
       return entry ? InodeId(entry->attributes.st_ino) : InodeId();
     };
-    ScopesOf(request).BeforeRemoval(
-        [&] { return FileSystemOf(request).Lookup(who, InodeOf(parent), name); });
     who.deletion =
         DeletionsOf(request).OnUnlink(KernelLink::CallingThread(), InodeOf(parent), name, look_up);
     return FileSystemOf(request).Unlink(who, InodeOf(parent), name);
@@ -162,9 +159,8 @@ void Rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
         DeletionsOf(request).OnRename(KernelLink::CallingThread(), InodeOf(parent), name);
   }
   MountedFileSystem& files = FileSystemOf(request);
-  ScopesOf(request).OnMoved({KernelLink::CallingThread(), KernelLink::CallingUser()},
+  ScopesOf(request).OnMoved(CallingActor(),
                             [&] { return files.Lookup(who, InodeOf(parent), name); });
-  ScopesOf(request).BeforeRemoval([&] { return files.Lookup(who, InodeOf(new_parent), new_name); });
   const Status status = FileSystemOf(request).Rename(who, InodeOf(parent), name,
                                                      InodeOf(new_parent), new_name, flags);
   if (!status.ok()) return ReplyStatus(request, status);

@@ -3,67 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/mount_request.h"
-
 namespace cairn::fuse {
 namespace {
 
-constexpr Duration kLineageLifetime = std::chrono::milliseconds(250);  // No id is reused so soon.
-constexpr size_t kMaxCachedLineages = 4096;
-constexpr size_t kMaxLineageLength = 1024;
+constexpr size_t kMaxRememberedHistories = 4096;
 constexpr size_t kMaxMovedTrees = 1U << 16;
 
 }  // namespace
-
-std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindCached(uint32_t thread) {
-  const absl::MutexLock lock(&mu_);
-  const auto known = lineages_.find(thread);
-  const bool is_fresh =
-      known != lineages_.end() && clock_.Now() - known->second->read < kLineageLifetime;
-  return is_fresh ? known->second : nullptr;
-}
-
-// Nothing links a container to its `docker run`, so it counts for the ancestors of all such
-// commands.
-std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindContainerStarters() {
-  constexpr uint32_t kCacheKey = UINT32_MAX;  // No thread has this id.
-  if (auto cached = FindCached(kCacheKey)) return cached;
-  const auto starters = std::make_shared<Lineage>();
-  for (uint32_t at : ListContainerClients()) {
-    while (at != 0 && std::ranges::count(starters->processes, at) == 0) {
-      starters->processes.push_back(at);
-      at = read_process_(at).value_or(ProcessIds()).parent;
-    }
-  }
-  starters->read = clock_.Now();
-  const absl::MutexLock lock(&mu_);
-  return lineages_[kCacheKey] = starters;
-}
-
-std::shared_ptr<const WriteScopes::Lineage> WriteScopes::FindLineage(uint32_t thread) {
-  if (auto cached = FindCached(thread)) return cached;
-  const auto lineage = std::make_shared<Lineage>();
-  lineage->read = clock_.Now();
-  std::vector<uint32_t>& processes = lineage->processes;
-  for (uint32_t at = thread; at != 0 && processes.size() < kMaxLineageLength;) {
-    if (const auto above = FindCached(at)) {
-      processes.insert(processes.end(), above->processes.begin(), above->processes.end());
-      lineage->is_complete = above->is_complete;
-      if (above->starters != nullptr) lineage->starters = FindContainerStarters();
-      break;
-    }
-    const std::optional<ProcessIds> ids = read_process_(at);
-    if (!ids) break;
-    if (processes.empty()) lineage->group = ids->group;
-    processes.push_back(ids->process);
-    if (ids->is_container_shim) lineage->starters = FindContainerStarters();
-    at = ids->parent;
-    lineage->is_complete = at == 0;
-  }
-  const absl::MutexLock lock(&mu_);
-  if (lineages_.size() >= kMaxCachedLineages) lineages_.clear();
-  return lineages_[thread] = lineage;
-}
 
 // A mapping is inherited by a fork, and outlives the thread that has made it.
 std::vector<InodeId> WriteScopes::FindMapped(Actor owner, const Lineage& lineage) {
@@ -80,7 +26,7 @@ std::vector<InodeId> WriteScopes::FindMapped(Actor owner, const Lineage& lineage
   };
   std::vector<InodeId> files;
   for (const Mappable& each : open) {
-    const std::shared_ptr<const Lineage> opener = FindLineage(each.opener.thread);
+    const std::shared_ptr<const Lineage> opener = lineages_.Find(each.opener.thread);
     if (descends(*opener, lineage) || descends(lineage, *opener)) files.push_back(each.file);
   }
   return files;
@@ -92,14 +38,32 @@ void WriteScopes::OnScopesChanged() {
                              [](const auto& scope) { return !scope.second.earlier->empty(); });
 }
 
-void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, std::string_view history,
-                        bool is_queued) {
-  const std::shared_ptr<const Lineage> lineage = FindLineage(owner.thread);
+void WriteScopes::Remember(const Scope& scope, const std::string& history) {
+  histories_.erase({scope.uid, scope.job.id});
+  if (history.empty()) return;
+  if (histories_.size() >= kMaxRememberedHistories) histories_.erase(histories_.begin());
+  histories_[{scope.uid, scope.job.id}] = history;
+}
+
+// The inodes of both count. They follow the first two numbers.
+std::string WriteScopes::CompleteHistory(uint32_t uid, const JobDescription& job) {
+  const absl::MutexLock lock(&mu_);
+  const auto known = histories_.find({uid, job.id});
+  if (known == histories_.end()) return job.history;
+  const size_t inodes = job.history.find(' ', job.history.find(' ') + 1);
+  return known->second + job.history.substr(std::min(inodes, job.history.size()));
+}
+
+void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDescription job) {
+  End(handle);
+  job.history = CompleteHistory(owner.uid, job);
+  const std::shared_ptr<const Lineage> lineage = lineages_.Find(owner.thread);
   Scope scope{.process = lineage->processes.empty() ? 0 : lineage->processes.front(),
               .group = lineage->group,
               .uid = owner.uid,
               .start = {{}, files_.LastLoss(), includes_all},
-              .earlier = std::make_shared<EarlierOutputs>(files_, owner.uid, history, is_queued)};
+              .job = job,
+              .earlier = std::make_shared<EarlierOutputs>(files_, owner.uid, job)};
   {
     const absl::MutexLock lock(&mu_);
     scopes_[handle] = std::move(scope);
@@ -124,15 +88,16 @@ bool WriteScopes::Scope::Includes(const Lineage& lineage, uint32_t user) const {
   return user == uid && (process == 0 || !lineage.is_complete || is_orphan);
 }
 
-void WriteScopes::OnWritten(Actor writer, InodeId file) {
+void WriteScopes::OnWritten(Actor writer, InodeId file, bool changes_bytes) {
   if (!has_scopes_) return;
-  const std::shared_ptr<const Lineage> lineage = FindLineage(writer.thread);
+  const std::shared_ptr<const Lineage> lineage = lineages_.Find(writer.thread);
   std::vector<uint64_t> overgrown;
   {
     const absl::MutexLock lock(&mu_);
     for (auto& [handle, scope] : scopes_) {
       if (!scope.Includes(*lineage, writer.uid)) continue;
       if (scope.files.insert_or_assign(file, ++writes_).second) ++scope.files_written;
+      if (changes_bytes && has_retries_) scope.earlier->OnModified(file);
       if (scope.files.size() < scope.prune_at) continue;
       scope.prune_at = SIZE_MAX;
       overgrown.push_back(handle);
@@ -159,14 +124,13 @@ void WriteScopes::ForgetSettled(uint64_t handle) {
     const auto file = files.find(inode);
     if (file == files.end() || file->second != last_write) continue;
     files.erase(file);
-    scope->second.read_back.erase(inode);
   }
   scope->second.prune_at = std::max(kMinFilesToPrune, 2 * files.size());
 }
 
 void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_up) {
   if (!has_scopes_) return;
-  const std::shared_ptr<const Lineage> lineage = FindLineage(mover.thread);
+  const std::shared_ptr<const Lineage> lineage = lineages_.Find(mover.thread);
   const auto has_mover = [&](const auto& scope) {
     return scope.second.Includes(*lineage, mover.uid);
   };
@@ -177,7 +141,7 @@ void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_u
   const Result<Entry> moved = look_up();
   if (!moved) return;
   const InodeId inode(moved->attributes.st_ino);
-  if (!S_ISDIR(moved->attributes.st_mode)) return OnWritten(mover, inode);
+  if (!S_ISDIR(moved->attributes.st_mode)) return OnWritten(mover, inode, /*changes_bytes=*/false);
   const absl::MutexLock lock(&mu_);
   for (auto& scope : scopes_) {
     if (has_mover(scope)) scope.second.trees.push_back(inode);
@@ -186,62 +150,54 @@ void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_u
 }
 
 void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
-  if (!has_retries_) return;
-  const std::shared_ptr<const Lineage> lineage = FindLineage(caller.thread);
+  if (!has_retries_ || !S_ISREG(entry.attributes.st_mode)) return;
+  const std::shared_ptr<const Lineage> lineage = lineages_.Find(caller.thread);
   std::vector<std::shared_ptr<EarlierOutputs>> retries;
   {
     const absl::MutexLock lock(&mu_);
     for (const auto& [handle, scope] : scopes_) {
-      if (scope.Includes(*lineage, caller.uid) && scope.earlier->MayInclude(entry))
+      if (scope.Includes(*lineage, caller.uid) && !scope.earlier->empty())
         retries.push_back(scope.earlier);
     }
   }
   for (const auto& retry : retries) retry->OnLookedUp(entry);
 }
 
-void WriteScopes::OnRead(InodeId file, const OpenFilePtr& handle) {
-  if (!has_scopes_) return;
-  bool is_read_back = false;
+Status WriteScopes::CheckRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
+                              bool is_writable, bool is_copy) {
+  if (!has_scopes_) return OkStatus();
+  const auto has_file = [file](const auto& scope) {
+    return scope.second.files.contains(file) || scope.second.earlier->Contains(file);
+  };
   {
     const absl::MutexLock lock(&mu_);
-    for (auto& [key, scope] : scopes_) {
-      if (!scope.files.contains(file)) continue;
-      scope.read_back.insert(file);
-      is_read_back = true;
+    if (std::none_of(scopes_.begin(), scopes_.end(), has_file)) return OkStatus();
+  }
+  const std::shared_ptr<const Lineage> lineage = lineages_.Find(reader.thread);
+  std::vector<std::pair<uint64_t, uint64_t>> readers;
+  bool is_earlier = false;
+  {
+    const absl::MutexLock lock(&mu_);
+    for (const auto& each : scopes_) {
+      const auto& [handle, scope] = each;
+      if (scope.is_synced || !has_file(each) || !scope.Includes(*lineage, reader.uid)) continue;
+      readers.emplace_back(handle, scope.start.last_earlier_loss);
+      is_earlier |= scope.earlier->Contains(file);
     }
   }
-  const Status synced = is_read_back ? files_.SyncIfUnnamed(handle) : OkStatus();
-  if (synced.ok() || synced.code() == ErrorCode::kCancelled) return;
-  const absl::MutexLock lock(&mu_);
-  for (auto& [key, scope] : scopes_) {
-    if (scope.files.contains(file)) scope.of_removed = {1, synced, {"<a temporary file>"}};
-  }
-}
-
-void WriteScopes::BeforeRemoval(absl::FunctionRef<Result<Entry>()> look_up) {
-  if (!has_scopes_) return;
-  {
+  Status error;
+  for (const auto& [handle, last_earlier_loss] : readers) {
+    ASSIGN_OR_RETURN(const LostFiles lost, files_.CheckReadBack(range, is_copy, last_earlier_loss));
+    if (lost.count == 0) continue;
+    error = {ErrorCode::kIoError, lost.error.message()};
     const absl::MutexLock lock(&mu_);
-    const auto has_read = [](const auto& scope) { return !scope.second.read_back.empty(); };
-    if (std::none_of(scopes_.begin(), scopes_.end(), has_read)) return;
+    if (const auto scope = scopes_.find(handle); scope != scopes_.end())
+      scope->second.of_read = lost;
   }
-  const InodeId file(look_up().value_or(Entry()).attributes.st_ino);
-  std::vector<std::pair<uint64_t, WrittenFiles>> readers;
-  {
-    const absl::MutexLock lock(&mu_);
-    for (auto& [handle, scope] : scopes_) {
-      if (scope.read_back.erase(file) == 0 || scope.of_removed.count > 0) continue;
-      readers.emplace_back(handle, WrittenFiles{{file}, scope.start.last_earlier_loss});
-    }
-  }
-  if (readers.empty() || files_.IsSettled(file)) return;
-  for (const auto& [handle, written] : readers) {
-    const Result<LostFiles> lost = files_.SyncWritten(written, kLongestWriteBack);
-    const absl::MutexLock lock(&mu_);
-    const auto scope = scopes_.find(handle);
-    if (scope == scopes_.end() || (lost && lost->count == 0)) continue;
-    scope->second.of_removed = lost ? *lost : LostFiles{1, lost.error(), {}};
-  }
+  if (is_writable) return OkStatus();
+  if (!is_earlier || range.length > 0) return error;
+  ASSIGN_OR_RETURN(const Entry entry, files_.GetAttributes(file));
+  return entry.is_incomplete ? Status(ErrorCode::kIoError, "the file is incomplete") : error;
 }
 
 void WriteScopes::OnOpenedMappable(uint64_t handle, Actor opener, InodeId file) {
@@ -249,43 +205,69 @@ void WriteScopes::OnOpenedMappable(uint64_t handle, Actor opener, InodeId file) 
   mappable_[handle] = {opener, file};
 }
 
-void WriteScopes::OnReleased(uint64_t handle) {
+// The next attempt of a job that was killed may keep what this one has written.
+void WriteScopes::End(uint64_t handle) {
+  if (!has_scopes_) return;
+  absl::ReleasableMutexLock taking(&mu_);
+  const auto ended = scopes_.extract(handle);
+  if (ended.empty()) return;
+  OnScopesChanged();
+  taking.Release();
+  const Scope& scope = ended.mapped();
+  if (scope.is_synced) return;
+  const std::vector<InodeId> unconfirmed = files_.ListUnconfirmed(scope.Collect());
+  files_.SyncSoon(unconfirmed);
+  scope.earlier->Finish(scope.files_written);
+  const std::string history = scope.earlier->Describe(unconfirmed);
+  if (!unconfirmed.empty() && scope.job.store_history) scope.job.store_history(history);
   const absl::MutexLock lock(&mu_);
-  if (scopes_.erase(handle) > 0) OnScopesChanged();
+  Remember(scope, history);
+}
+
+void WriteScopes::OnReleased(uint64_t handle) {
+  End(handle);
+  const absl::MutexLock lock(&mu_);
   mappable_.erase(handle);
+}
+
+WrittenFiles WriteScopes::Scope::Collect() const {
+  WrittenFiles written = start;
+  written.inodes.assign(trees.begin(), trees.end());
+  written.has_trees = !written.inodes.empty();
+  for (const auto& [inode, last_write] : files) written.inodes.push_back(inode);
+  std::ranges::sort(written.inodes);
+  return written;
 }
 
 std::optional<WrittenFiles> WriteScopes::Collect(uint64_t handle) {
   const absl::MutexLock lock(&mu_);
   const auto scope = scopes_.find(handle);
-  if (scope == scopes_.end()) return std::nullopt;
-  WrittenFiles written = scope->second.start;
-  written.inodes.assign(scope->second.trees.begin(), scope->second.trees.end());
-  written.has_trees = !written.inodes.empty();
-  for (const auto& [inode, last_write] : scope->second.files) written.inodes.push_back(inode);
-  std::ranges::sort(written.inodes);
-  return written;
+  return scope == scopes_.end() ? std::nullopt : std::optional(scope->second.Collect());
 }
 
 std::optional<WriteScopes::Outcome> WriteScopes::Sync(uint64_t handle, Duration timeout) {
   std::optional<WrittenFiles> written = Collect(handle);
-  absl::ReleasableMutexLock lock(&mu_);
+  absl::ReleasableMutexLock copying(&mu_);
   const auto scope = scopes_.find(handle);
   if (!written || scope == scopes_.end()) return std::nullopt;
   const std::shared_ptr<EarlierOutputs> earlier = scope->second.earlier;
-  const LostFiles of_removed = scope->second.of_removed;
+  const LostFiles of_read = scope->second.of_read;
   const std::vector<InodeId> relied_on = earlier->Finish(scope->second.files_written);
-  lock.Release();
+  copying.Release();
   written->inodes.insert(written->inodes.end(), relied_on.begin(), relied_on.end());
   std::ranges::sort(written->inodes);
 
   Result<LostFiles> lost = files_.SyncWritten(*written, timeout);
   const bool is_confirmed = lost && lost->count == 0;
-  if (is_confirmed) lost = of_removed.count > 0 ? of_removed : earlier->FindSkipped();
-  return Outcome{
-      std::move(lost),
-      earlier->Describe(is_confirmed ? std::vector<InodeId>() : files_.ListUnconfirmed(*written)),
-      written->includes_all};
+  if (is_confirmed) lost = of_read.count > 0 ? of_read : earlier->FindSkipped();
+  const std::string history =
+      earlier->Describe(is_confirmed ? std::vector<InodeId>() : files_.ListUnconfirmed(*written));
+  const absl::MutexLock lock(&mu_);
+  if (const auto synced = scopes_.find(handle); synced != scopes_.end()) {
+    synced->second.is_synced = lost.has_value();
+    Remember(synced->second, history);
+  }
+  return Outcome{std::move(lost), history, written->includes_all};
 }
 
 }  // namespace cairn::fuse

@@ -22,6 +22,7 @@ cairn_library(cairn_metadata
           sessions/notices.cc sessions/range_table.cc sessions/session_table.cc store/leveldb_store.cc
           store/memory_store.cc store/state_home.cc store/view_rows.cc
           books/bookkeeper.cc books/change_feed.cc books/feed_reader.cc books/feed_writer.cc books/name_rows.cc
+          books/incomplete_links.cc
           books/sum_check.cc books/sums.cc books/usage.cc operations/keep_books.cc requests/files_handlers.cc
           operations/change_allowances.cc operations/set_quota.cc quotas/quota_keeper.cc quotas/quota_status.cc
           quotas/quota_watch.cc quotas/standing.cc requests/quota_handlers.cc

@@ -49,7 +49,7 @@ void PrintDeadLetter(const Json& letter, const Console& console) {
   }
   if (letter["cause"].is_null()) {
     console.out << Printable(text("job"))
-                << ": no record: its worker died, or you may not read it\n";
+                << ": no record: its worker or its writer's mount died, or you may not read it\n";
     return;
   }
   console.out << Printable(fmt::format("{}: attempt {} on {}: {}", text("job"), text("attempt"),

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
 
@@ -94,6 +95,25 @@ Result<bool> HoldsLockToken(int file, uint64_t token, Duration patience) {
   return held && *held == token;
 }
 
+// A symbolic link on the way, such as `current`, may be switched while the lock is held.
+std::string ResolveDirectoryOf(const std::filesystem::path& file) {
+  std::error_code error;
+  const auto directory = std::filesystem::canonical(file.parent_path() / ".", error);
+  // A relative path goes on working when the working directory is renamed.
+  const auto resolved =
+      error || file.is_absolute() ? directory : std::filesystem::relative(directory, error);
+  return error ? file : resolved / file.filename();
+}
+
+// The same command under a lock of the same path, wherever a host has its mount.
+uint64_t IdentifyLockedJob(const LockRunOptions& options) {
+  const std::filesystem::path lock(options.path);
+  struct stat directory{};
+  ::stat((lock.parent_path() / ".").c_str(), &directory);
+  return std::hash<std::string>()(lock.filename().string() + '/' + options.command) ^
+         directory.st_ino;
+}
+
 Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, WriteScope& scope,
                               const Console& console) {
   const auto report_loss = [&](const std::string& cause) {
@@ -107,10 +127,11 @@ Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, WriteScop
   RETURN_IF_ERROR(token);
   // A command may remove the file as its last step, so one check without it does not count.
   int checks_without_file = 0;
+  const std::string place = ResolveDirectoryOf(options.path);
   const auto holds_lock = [&]() -> Result<bool> {
     Result<bool> is_held = HoldsLockToken(file, *token, Duration::zero());
     if (is_held != true) return is_held;
-    checks_without_file = HasLeftPath(file, options.path) ? checks_without_file + 1 : 0;
+    checks_without_file = HasLeftPath(file, place) ? checks_without_file + 1 : 0;
     return checks_without_file < 2;
   };
   const GuardedCommand command{.words = SplitCommandWords(options.command),
@@ -126,14 +147,15 @@ Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, WriteScop
   const auto code = static_cast<ExitCode>(end.exit_code);
   if (!cause.empty()) return ReportWithCode(code, cause, options.json, console);
 
-  const bool has_rival = HasRivalLockFile(file, options.path);
+  const bool has_rival = HasRivalLockFile(file, place);
   const std::string history = scope.history();
   // The command's exit code counts only if its writes were on disk while the lock was still held.
   const Result<SyncAnswer> synced = options.no_sync ? SyncAnswer() : scope.Sync();
+  if (synced && synced->unfinished == 0 && scope.history() != history)
+    StoreLockHistory(file, scope.history());
   const Result<bool> is_held = HoldsLockToken(file, *token, kLongestUnconfirmedLock);
   if (!is_held) return report_loss("after the command, " + is_held.error().message());
   if (!*is_held) return report_loss("the lock was lost before the command's work was safe");
-  if (scope.history() != history) StoreLockHistory(file, scope.history());
   RETURN_IF_ERROR(synced);
   RETURN_IF_ERROR(StatusOfSync(*synced));
   if (has_rival)
@@ -158,11 +180,15 @@ Result<ExitCode> RunLockRun(const LockRunOptions& options, const Console& consol
                           console);
   RETURN_IF_ERROR(file);
   AwaitHolderOfRemovedFile(file->get(), options.path);
-  ASSIGN_OR_RETURN(WriteScope scope,
-                   options.no_sync ? WriteScope()
-                                   : WriteScope::Begin(file->get(), mount_point,
-                                                       {.includes_all = options.sync_mount,
-                                                        .history = LoadLockHistory(file->get())}));
+  ASSIGN_OR_RETURN(
+      WriteScope scope,
+      options.no_sync
+          ? WriteScope()
+          : WriteScope::Begin(file->get(), mount_point,
+                              {.includes_all = options.sync_mount,
+                               .job = IdentifyLockedJob(options),
+                               .history = LoadLockHistory(file->get()),
+                               .stores_history = ::eaccess(options.path.c_str(), W_OK) == 0}));
   return RunUnderLock(options, file->get(), scope, console);
 }
 

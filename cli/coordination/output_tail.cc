@@ -84,8 +84,10 @@ void OutputTail::PassOn(Stream& stream) {
   const Status written =
       WriteWhole(stream.result >= 0 ? stream.result : stream.targets.back(), bytes);
   if (written.ok() || stream.targets.back() != STDOUT_FILENO) return;
-  status_ = Status::Error(ErrorCode::kIoError, "cannot pass on the command's output: {}",
-                          written.message());
+  status_ = Status::Error(
+      ErrorCode::kIoError, "cannot {}: {}",
+      stream.result >= 0 ? "keep the result in $TMPDIR" : "pass on the command's output",
+      written.message());
   stream.reader = Descriptor();
 }
 

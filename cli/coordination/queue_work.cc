@@ -1,6 +1,7 @@
 // `cairn queue work` runs a command for each job of a queue (docs/operations/queues.md).
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <nlohmann/json.hpp>
@@ -75,6 +76,8 @@ class QueueWorker {
       if (results.directory() == queue_.directory()) {
         return {ErrorCode::kInvalidArgument, "results in the queue itself would be jobs again"};
       }
+      if (::eaccess(options_.results->c_str(), W_OK | X_OK) != 0)
+        return Status::FromErrno(errno, Printable(*options_.results));
       add(results);
       are_results_jobs_ = results.CheckIsQueue().ok();
     }
@@ -139,7 +142,7 @@ class QueueWorker {
     history_ = earlier.empty() ? kUnknownHistory : earlier;  // Until a sync knows better.
     if (options_.no_sync) return WriteScope();
     return WriteScope::Begin(input.get(), owner_.mount_point(),
-                             {options_.sync_mount, /*is_queued=*/true, earlier});
+                             {options_.sync_mount, job.inode(), earlier});
   }
 
   Result<JobAttempt> Attempt(const v1::StepResult& job, const HeldSignals& signals) {
@@ -176,25 +179,48 @@ class QueueWorker {
       attempt.code = ExitCode::kLockLost;
     } else if (end.exit_code == 0) {
       ASSIGN_OR_RETURN(attempt.failure, SyncOutput(scope, command, signals));
-      if (!attempt.failure.empty()) {
-        attempt.code = ExitCode::kFailed;
-        return attempt;
-      }
-      const Result<bool> is_done = Acknowledge(job, output);
-      if (!is_done)
-        return Fail(is_done.error().code(), "job {} cannot be finished: {}", Printable(job.name()),
-                    is_done.error().message());
-      if (*is_done) return attempt;
-      attempt.code = ExitCode::kLockLost;
-      attempt.failure = "it was no longer this worker's when the command ended";
+      if (attempt.failure.empty()) return Finish(job, output, attempt);
+      attempt.code = ExitCode::kFailed;
+      return attempt;
     } else if (attempt.failure.empty()) {
       attempt.failure = fmt::format("the command ended with exit code {}", end.exit_code);
     }
     // The next attempt may keep what this one has written.
-    if (end.exit_code != 0 && !attempt.is_last && end.cause != CommandEnd::Cause::kUnconfirmed &&
-        scope.is_recorded() && scope.Sync())
+    if (attempt.is_last || end.cause == CommandEnd::Cause::kUnconfirmed || !scope.is_recorded())
+      return attempt;
+    if (const Result<SyncAnswer> synced = scope.Sync()) {
       history_ = scope.history();
+      if (synced->lost_files > 0) attempt.failure += "; " + StatusOfSync(*synced).message();
+    }
     return attempt;
+  }
+
+  Result<JobAttempt> Finish(const v1::StepResult& job, const Descriptor& output,
+                            JobAttempt attempt) {
+    const Result<bool> is_done = Acknowledge(job, output);
+    if (is_done == true) return attempt;
+    if (!is_done && !IsFaultOfJob(job, is_done.error())) {
+      return Fail(is_done.error().code(), "job {} cannot be finished: {}", Printable(job.name()),
+                  is_done.error().message());
+    }
+    attempt.code = is_done ? ExitCode::kLockLost : ExitCodeOf(is_done.error());
+    attempt.failure = is_done ? "it was no longer this worker's when the command ended"
+                              : "it cannot be finished: " + is_done.error().message();
+    return attempt;
+  }
+
+  // A job that is frozen through another link, or whose name is taken, must not end the worker.
+  bool IsFaultOfJob(const v1::StepResult& job, const Status& error) const {
+    const auto count_links = [&](const std::string& prefix) {
+      struct stat file{};
+      ::fstatat(owner_.descriptor(), (prefix + job.name()).c_str(), &file, AT_SYMLINK_NOFOLLOW);
+      return file.st_nlink;
+    };
+    const ErrorCode code = error.code();
+    return (code == ErrorCode::kPermission || code == ErrorCode::kAccessDenied ||
+            code == ErrorCode::kIsDirectory) &&
+           (count_links(queue_prefix_) > 1 ||
+            (options_.results && count_links(results_prefix_) > 0));
   }
 
   // Returns what the job has lost, or "". An outage costs it no attempt while its time lasts.

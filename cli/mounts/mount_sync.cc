@@ -124,7 +124,9 @@ Result<WriteScope> WriteScope::Begin(int descriptor, std::string mount_point,
   WriteScope scope;
   scope.mount_point_ = std::move(mount_point);
   scope.history_ = options.history;
-  ScopeRequest argument{options.includes_all ? 1U : 0U, options.is_queued ? 1U : 0U};
+  ScopeRequest argument{options.includes_all ? 1U : 0U,
+                        options.stores_history ? uint16_t{1} : uint16_t{0}, /*repeats_work=*/1,
+                        options.job};
   options.history.copy(argument.history.data(), argument.history.size() - 1);
   if (::ioctl(descriptor, kBeginScopeRequest, &argument) == 0) {
     scope.descriptor_ = descriptor;

@@ -49,8 +49,9 @@ class WriteScope {
  public:
   struct Options {
     bool includes_all = false;
-    bool is_queued = false;
+    uint64_t job = 0;  // As in ScopeRequest.
     std::string history{};
+    bool stores_history = false;
   };
 
   // `descriptor` is any on that mount, and must stay open.

@@ -79,6 +79,22 @@ InodeId KnownNames::OnlyParentOf(InodeId inode) const {
   return certain ? known->second.parent : InodeId();
 }
 
+void KnownNames::NoteQueue(InodeId directory) {
+  absl::MutexLock lock(&mu_);
+  if (queues_.size() >= capacity_) queues_.clear();  // Their next use notes them again.
+  queues_.insert(directory);
+}
+
+bool KnownNames::IsJob(InodeId file) const {
+  absl::MutexLock lock(&mu_);
+  return queues_.contains(ParentOf(file)) && !places_.at(file).name.starts_with('.');
+}
+
+bool KnownNames::MakesJob(InodeId directory, std::string_view name) const {
+  absl::MutexLock lock(&mu_);
+  return queues_.contains(directory) && !name.starts_with('.');
+}
+
 void KnownNames::Mark(InodeId file) {
   absl::MutexLock lock(&mu_);
   AddMark(file);

@@ -28,6 +28,11 @@ class KnownNames {
   void NoteRename(InodeId parent, std::string_view name, InodeId new_parent,
                   std::string_view new_name, bool exchange);
 
+  void NoteQueue(InodeId directory);
+  // Returns whether the file was last seen in a queue, under a name that makes it a job.
+  bool IsJob(InodeId file) const;
+  bool MakesJob(InodeId directory, std::string_view name) const;
+
   void Mark(InodeId file);
   void Unmark(InodeId file);
   // Returns the marked files below the directory. It includes all whose place is uncertain, because
@@ -69,6 +74,7 @@ class KnownNames {
   // The children of each directory that are marked or have a marked file below them. Those of 0
   // have no certain parent. No set is empty.
   absl::flat_hash_map<InodeId, absl::flat_hash_set<InodeId>> marked_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_set<InodeId> queues_ ABSL_GUARDED_BY(mu_);
   uint64_t next_sweep_ ABSL_GUARDED_BY(mu_) = 1;
   size_t sweep_at_ ABSL_GUARDED_BY(mu_);
 };

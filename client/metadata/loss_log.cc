@@ -195,6 +195,11 @@ bool LossLog::MayHaveLost(InodeId file) const {
   return numbers_.contains(file);
 }
 
+bool LossLog::IsMarked(InodeId file) const {
+  absl::MutexLock lock(&mu_);
+  return numbers_.contains(file) && losses_.at(numbers_.at(file)).is_marked;
+}
+
 std::vector<InodeId> LossLog::ListFiles() const {
   absl::MutexLock lock(&mu_);
   std::vector<InodeId> files;

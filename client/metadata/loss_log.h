@@ -68,6 +68,7 @@ class LossLog {
   LostFiles ListOf(const WrittenFiles& files) const;
   bool IsAmong(const WrittenFiles& files, InodeId file) const;
   bool MayHaveLost(InodeId file) const;
+  bool IsMarked(InodeId file) const;
   std::vector<InodeId> ListFiles() const;
   uint64_t newest() const;
 

@@ -371,6 +371,7 @@ bool Session::Renew() {
   if (response->reclaim()) {
     Status reclaimed = OpenAgain(Deadline::After(kSessionRequestTimeout), session);
     if (!reclaimed.ok()) CheckSoon();
+    if (reclaimed.ok() && after_reclaim_) after_reclaim_();
   }
   return true;
 }

@@ -71,6 +71,8 @@ class Session {
   void BeforeLoss(std::function<void(SessionId)> hook) { before_loss_ = std::move(hook); }
   // Sets what runs once when the session is no longer the current one. REQUIRES: not started.
   void AfterLoss(std::function<void()> hook) { after_loss_ = std::move(hook); }
+  // This hook runs when a new or restarted leader has taken the session over.
+  void AfterReclaim(std::function<void()> hook) { after_reclaim_ = std::move(hook); }
   // Schedules an early renewal, which checks that the metaserver still knows the session.
   void CheckSoon();
 
@@ -146,6 +148,7 @@ class Session {
   const SessionOptions options_;
   std::function<void(SessionId)> before_loss_;
   std::function<void()> after_loss_;
+  std::function<void()> after_reclaim_;
   v1::ActivityReport activity_;  // This is confined to the background thread.
   std::atomic<BootTime> awaits_backlog_until_{BootTime()};
   std::atomic<uint32_t> cluster_version_{0};

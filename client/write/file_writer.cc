@@ -500,7 +500,7 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
       LOG_ERROR("buffered data lost inode={} offset={} bytes={} cause=\"{}\"", id(), frame.offset,
                 frame.length, cause);
     }
-    RecordLoss(cause);
+    RecordLoss(cause, /*can_commit=*/true);
   }
   if (frame.end() > contents_.attributes().size() &&
       intent_.Covers(contents_.ChunkOf(frame.offset))) {

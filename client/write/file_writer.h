@@ -150,6 +150,8 @@ class FileWriter final : public ReadableFile {
   // The file was truncated to nothing, so earlier writes no longer matter. REQUIRES: writes are
   // paused.
   void OnEmptied();
+  // Returns the last loss since the file was emptied, also if it has no name.
+  Status LastLoss() const;
   // The kernel drops a page that it could not write back.
   void OnPageRefused(const Status& cause);
 
@@ -322,7 +324,7 @@ class FileWriter final : public ReadableFile {
 
   // Tells the handles and the mount's LossLog.
   void LogLoss(LossCause cause, const Status& error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void RecordLoss(const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecordLoss(const Status& cause, bool can_commit = false) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RecordPowerLoss(const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   LossLog& losses() const { return context_.metadata->session().losses(); }
   // The error says what the mount waits for.
@@ -354,6 +356,7 @@ class FileWriter final : public ReadableFile {
   bool must_report_loss_ ABSL_GUARDED_BY(mu_) = false;   // The next commit marks the file.
   uint64_t last_mapped_write_ ABSL_GUARDED_BY(mu_) = 0;  // As numbered by `rounds_`.
   uint64_t last_unawaited_write_ ABSL_GUARDED_BY(mu_) = 0;
+  Status last_loss_ ABSL_GUARDED_BY(mu_);
   bool has_reported_loss_ ABSL_GUARDED_BY(mu_) = false;  // Since it was emptied or unlinked.
 
   bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;

@@ -70,6 +70,7 @@ void FileWriter::RecordError(const Status& error) {
 
 // Another mount may rewrite the file before this one has a session again.
 void FileWriter::LogLoss(LossCause cause, const Status& error) {
+  last_loss_ = error;
   if (references_.unlinked()) return;
   v1::LossMark mark;
   mark.set_generation(contents_.map().generation());
@@ -89,10 +90,11 @@ void FileWriter::OnPageRefused(const Status& cause) {
 }
 
 // A commit marks the file before its close can announce it as complete.
-void FileWriter::RecordLoss(const Status& cause) {
+void FileWriter::RecordLoss(const Status& cause, bool can_commit) {
   context_.kernel->OnWriteFailed(owner_.kernel_pages());
   const LossCause kind = CauseOfLoss(*this, *context_.metadata, cause);
-  if (kind != v1::MountLoss::CAUSE_SESSION_LOST && !std::exchange(has_reported_loss_, true) &&
+  can_commit &= kind != v1::MountLoss::CAUSE_SESSION_LOST;
+  if ((can_commit || references_.unlinked()) && !std::exchange(has_reported_loss_, true) &&
       context_.metadata->session().cluster_version() >= kDeletionsClusterVersion) {
     must_report_loss_ = true;
     context_.pool->Submit([self = Shared()] { self->Advance(); });
@@ -113,6 +115,12 @@ void FileWriter::OnEmptied() {
   absl::MutexLock lock(&mu_);
   syncs_.ForgetOwnWrites();
   must_report_loss_ = has_reported_loss_ = false;
+  last_loss_ = OkStatus();
+}
+
+Status FileWriter::LastLoss() const {
+  absl::MutexLock lock(&mu_);
+  return last_loss_;
 }
 
 // ---- Handles ----

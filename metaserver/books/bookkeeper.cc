@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "common/cluster_version.h"
+#include "metaserver/books/incomplete_links.h"
 #include "metaserver/books/name_rows.h"
 #include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/layers/file_layers.h"
@@ -61,6 +62,7 @@ void Bookkeeper::Follow(ChangeSet& changes) {
   FollowNames(changes, txn_);
   for (const InodeChange& change : changes.inodes) sums_.Follow(change);
   if (txn_.state().books().has_names() && !changes.is_hidden) feed_.Follow(changes);
+  FollowIncompleteLinks(changes, txn_);
   quotas_.Follow(changes);
   FollowLives(changes, command_.time(), txn_);
   FollowJobs(changes, command_.time(), txn_);

@@ -14,6 +14,7 @@
 #include "common/printable.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/books/directory_table.h"
+#include "metaserver/books/incomplete_links.h"
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
@@ -178,7 +179,7 @@ class FeedPage {
     const auto entry = LoadEntry(view_, InodeId(event.directory()), event.name());
     if (!entry || entry->inode() != event.inode()) return false;
     const Result<v1::InodeRecord> file = LoadInode(view_, InodeId(event.inode()));
-    return !file || !file->attributes().is_incomplete();
+    return !file || !HasIncomplete(view_, *file);
   }
 
   void Tell(const v1::FeedEvent& event, const v1::Time& time) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "metaserver/books/bookkeeper.h"
+#include "metaserver/books/incomplete_links.h"
 #include "namespace/rows/scan_rows.h"
 #include "permissions/access.h"
 
@@ -79,6 +80,10 @@ Result<v1::GetUsageResponse> ReadUsage(const ReadView& view, const v1::GetUsageR
   ASSIGN_OR_RETURN(const auto total, LoadRow<v1::Sums>(view, schema::TreeSumsKey(parent, id)));
   v1::GetUsageResponse response;
   *response.mutable_total() = total.value_or(v1::Sums());
+  if (request.finds_linked_incomplete()) {
+    ASSIGN_OR_RETURN(const std::vector<InodeId> linked, FindLinkedIncomplete(view, id));
+    for (const InodeId file : linked) response.add_linked_incomplete(file.value);
+  }
   if (request.parts() == v1::GetUsageRequest::SUBDIRECTORIES) {
     RETURN_IF_ERROR(AddSubdirectories(view, request, most_parts, response));
   } else if (request.parts() != v1::GetUsageRequest::NONE) {

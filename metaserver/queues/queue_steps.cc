@@ -48,6 +48,16 @@ void SetJobTimeout(TransactionRun& run, const v1::Step& step, InodeId inode, v1:
   SetJob(inode, std::move(job), run.command().time(), run.txn());
 }
 
+// A queue that is older than the flag, or was restored, gets it at its first take.
+void ShowAsQueue(TransactionRun& run, v1::InodeRecord directory) {
+  if (directory.attributes().is_queue() ||
+      run.txn().state().cluster_version() < kSharedHostsClusterVersion)
+    return;
+  directory.mutable_attributes()->set_is_queue(true);
+  run.txn().StoreInode(directory);
+  run.EndChange();
+}
+
 // It has the owner and the rights of its queue.
 Result<InodeId> MakeDeadLetters(TransactionRun& run, v1::InodeRecord queue) {
   const v1::Command command = run.NewCommand(/*makes_inode=*/true);
@@ -122,6 +132,7 @@ Status RunMakeQueue(TransactionRun& run, const v1::Step& step, v1::StepResult& r
     return {ErrorCode::kInvalidArgument, "a job needs at least one attempt, of at least a second"};
   }
   txn.Put(schema::QueueKey(id), queue);
+  ShowAsQueue(run, directory);
   return OkStatus();
 }
 
@@ -141,6 +152,7 @@ Status RunTake(TransactionRun& run, const v1::Step& step, v1::StepResult& result
     ASSIGN_OR_RETURN(inode, FindJobFor(txn, directory.attributes(), queue, run.caller()));
   }
   if (inode == InodeId()) return OkStatus();
+  ShowAsQueue(run, directory);
   std::optional<v1::JobRecord> job = FindJob(txn, inode);
   if (!job) return Status::Error(ErrorCode::kCorruption, "job {} has no row", inode);
   if (inode == oldest) queue.set_head(job->position());

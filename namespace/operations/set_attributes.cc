@@ -127,7 +127,7 @@ Status SetIncomplete(const v1::Command& command, v1::InodeRecord& inode, Metadat
   attributes.set_is_incomplete(marks);
   MarkChanged(inode, command.time());
   txn.StoreInode(inode);
-  txn.NoteEvent(v1::CHANGE_CHANGED, inode);
+  txn.NoteEvent(marks ? v1::CHANGE_CHANGED : v1::CHANGE_WRITTEN, inode);  // It arrives now.
   return OkStatus();
 }
 

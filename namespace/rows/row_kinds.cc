@@ -66,6 +66,7 @@ constexpr RowKind kRowKinds[] = {
     {'M',      8,       false, true,   MountCopy::kNone},     // removed inode
     {'K',      8,       false, true,   MountCopy::kNone},     // directory with removed names
     {'n',      16,      false, true,   MountCopy::kNone},     // deletion
+    {'O',      8,       false, true,   MountCopy::kNone},     // incomplete file with several links
 };
 // clang-format on
 

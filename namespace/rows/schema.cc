@@ -84,6 +84,9 @@ std::string ReadyJobKey(InodeId queue, uint64_t position) {
 std::string FreezeKey(InodeId top) {
   return NumberKey('Z', top.value);
 }
+std::string LinkedIncompleteKey(InodeId file) {
+  return NumberKey('O', file.value);
+}
 std::string OrphanKey(InodeId inode) {
   return NumberKey('o', inode.value);
 }

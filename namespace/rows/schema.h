@@ -37,6 +37,7 @@
 //   J <inode:8>                        JobRecord
 //   j <directory:8> <position:8>       inode (8 bytes) of a job that is ready
 //   Z <directory:8>                    FreezeRecord
+//   O <inode:8>                        empty: an incomplete file with several links
 //
 // The keys of layers and of snapshots are made in metaserver/layers and metaserver/snapshots.
 #pragma once
@@ -113,6 +114,7 @@ std::string JobKey(InodeId inode);
 std::string ReadyJobPrefix(InodeId queue);
 std::string ReadyJobKey(InodeId queue, uint64_t position);
 std::string FreezeKey(InodeId top);
+std::string LinkedIncompleteKey(InodeId file);
 
 // The eight big-endian bytes `bytes` begins with. REQUIRES: there are eight.
 uint64_t KeyNumber(std::string_view bytes);
@@ -122,6 +124,7 @@ std::string NumberValue(uint64_t value);
 inline constexpr std::string_view kInodePrefix = "i";
 inline constexpr std::string_view kDentryPrefix = "d";
 inline constexpr std::string_view kFreezePrefix = "Z";
+inline constexpr std::string_view kLinkedIncompletePrefix = "O";
 inline constexpr std::string_view kOrphanPrefix = "o";
 inline constexpr std::string_view kTrimPrefix = "t";
 inline constexpr std::string_view kExtendPrefix = "e";

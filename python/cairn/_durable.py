@@ -4,6 +4,7 @@ import contextlib
 import errno
 import os
 import struct
+import zlib
 from collections.abc import Iterator
 
 from ._errors import Unavailable
@@ -12,7 +13,7 @@ from ._mount import (BEGIN_SCOPE_REQUEST, SYNC_ATTRIBUTE, SYNC_BELOW_ATTRIBUTE, 
 
 _SYNC_ANSWER = struct.Struct("3Q1000s3072s")
 _HISTORY_BYTES = 1024
-_SCOPE_REQUEST = struct.Struct(f"2I{_HISTORY_BYTES}s")
+_SCOPE_REQUEST = struct.Struct(f"I2HQ{_HISTORY_BYTES}s")
 _LEADS_NOWHERE = {errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.EACCES, errno.ENAMETOOLONG,
                   errno.ESTALE, errno.EOPNOTSUPP, errno.ENODATA}
 
@@ -27,6 +28,15 @@ def _check(answer: bytes, path: str) -> None:
         why += f" (paths in the cluster: {', '.join(paths.splitlines())})"
     kind = Unavailable if unfinished else OSError
     raise kind(errno.EIO, f"not all writes are on disk: {why}", path)
+
+
+def identify(path: str) -> int:
+    """Returns the id of the jobs that use this lock or directory. It equals no inode number."""
+    return zlib.crc32(os.fsencode(path)) | 1 << 63
+
+
+def is_success(error: BaseException | None) -> bool:
+    return error is None or (isinstance(error, SystemExit) and error.code in (None, 0))
 
 
 def sync_at_or_below(path: str) -> None:
@@ -46,13 +56,14 @@ class WriteScope:
     descriptor stays open. A mount of release 0.3 syncs all its files instead. `history` comes
     from the job's last attempt, and a sync replaces it with that for the next."""
 
-    def __init__(self, descriptor: int, path: str, whole_mount: bool, history: bytes = b"",
-                 is_queued: bool = False) -> None:
+    def __init__(self, descriptor: int, path: str, whole_mount: bool, job: int,
+                 history: bytes = b"", repeats_work: bool = False,
+                 stores_history: bool = False) -> None:
         self._descriptor, self._path, self.is_recorded = descriptor, path, True
         self.history = history
+        request = _SCOPE_REQUEST.pack(whole_mount, stores_history, repeats_work, job, history)
         try:
-            ioctl(descriptor, BEGIN_SCOPE_REQUEST,
-                  bytearray(_SCOPE_REQUEST.pack(whole_mount, is_queued, history)))
+            ioctl(descriptor, BEGIN_SCOPE_REQUEST, bytearray(request))
         except OSError as error:
             if error.errno != errno.ENOTTY:
                 raise explain(error, path) from None
@@ -77,7 +88,12 @@ def durable(directory: Path, *, sync_mount: bool = False) -> Iterator[None]:
     directory's mount is on disk. OSError names what was lost."""
     process = os.getpid()
     with Directory(directory) as opened:
-        scope = WriteScope(opened.ioctl_fileno(), opened.path, sync_mount)
-        yield
+        scope = WriteScope(opened.ioctl_fileno(), opened.path, sync_mount, identify(opened.path))
+        try:
+            yield
+        except SystemExit as ending:
+            if is_success(ending) and os.getpid() == process:
+                scope.sync()
+            raise
         if os.getpid() == process:
             scope.sync()

@@ -14,7 +14,7 @@ from ._mount import Directory
 from ._transaction import MOST_STEP_BYTES, Seconds, Transaction, whole_seconds
 from ._wire import Message
 
-_UNKNOWN_HISTORY = b"0 0"
+_UNKNOWN_HISTORY = b"0 0 0"
 
 
 def load_history(queue: str, taken: Message) -> bytes:

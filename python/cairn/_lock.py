@@ -7,7 +7,7 @@ import os
 import struct
 import threading
 
-from ._durable import WriteScope
+from ._durable import WriteScope, identify, is_success
 from ._errors import LockLost
 from ._mount import LOCK_TOKEN_REQUEST, Path, explain
 
@@ -119,12 +119,13 @@ class Lock:
                 if file.has_its_path():  # It may have been removed during the wait.
                     self.token = file.token = file.fetch_token()
                     scope = WriteScope(file.descriptor, self.path, self._sync_mount,
-                                       file.load_history())
+                                       identify(self._place), file.load_history(),
+                                       stores_history=os.access(self._place, os.W_OK))
                     self._held[holder] = file, scope
                     attempt.pop_all()
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+    def __exit__(self, _kind: object, error: BaseException | None = None, *_: object) -> None:
         """The next holder must find what this one has written, so that is synced first."""
         holder = self._find_holder()
         file, scope = self._held.pop(holder)
@@ -134,10 +135,10 @@ class Lock:
             try:
                 file.sync(scope)
             except OSError:
-                if kind is None:
+                if is_success(error):
                     raise
             finally:
-                if kind is None and (not file.is_locked() or file.has_rival()):
+                if is_success(error) and (not file.is_locked() or file.has_rival()):
                     raise self._lost()
 
     def check(self) -> None:

@@ -144,7 +144,8 @@ class Queue:
         scope = None
         if self._syncs:
             scope = WriteScope(worker.base.ioctl_fileno(), self._base, self._sync_mount,
-                               load_history(self._directory, taken), is_queued=True)
+                               taken["inode"], load_history(self._directory, taken),
+                               repeats_work=True)
         worker.token = taken["token"]
         return Job(worker, self.path, taken, scope)
 

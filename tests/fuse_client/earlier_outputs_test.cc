@@ -17,15 +17,12 @@ class EarlierOutputsTest : public ::testing::Test {
       entry.attributes.st_ino = inode.value;
       entry.attributes.st_mode = S_IFREG;
       entry.attributes.st_nlink = 1;
-      entry.attributes.st_mtim.tv_sec = modified;
       return entry;
     }
-    time_t modified = 1;
   };
 
   void LookUp(EarlierOutputs& outputs, uint64_t inode) {
-    const Entry entry = files_.GetAttributes(InodeId(inode)).value();
-    if (outputs.MayInclude(entry)) outputs.OnLookedUp(entry);
+    outputs.OnLookedUp(files_.GetAttributes(InodeId(inode)).value());
   }
   static uint64_t CountSkipped(EarlierOutputs& outputs, uint64_t files_written) {
     outputs.Finish(files_written);
@@ -36,17 +33,17 @@ class EarlierOutputsTest : public ::testing::Test {
 };
 
 TEST_F(EarlierOutputsTest, OnlyListedFilesThatAreLookedUpAndLeftUnchangedCount) {
-  EarlierOutputs outputs(files_, 0, "3 11 12 13", /*is_queued=*/false);
+  EarlierOutputs outputs(files_, 0, {2, /*repeats_work=*/true, "1 3 11 12 13"});
   for (const uint64_t inode : {11U, 12U, 15U}) LookUp(outputs, inode);
   EXPECT_EQ(CountSkipped(outputs, 0), 1U);
-  EXPECT_EQ(outputs.Describe({}), "3 11 13");
-  ++files_.modified;
+  EXPECT_EQ(outputs.Describe({}), "1 3 11 13");
+  outputs.OnModified(InodeId(11));
   EXPECT_EQ(CountSkipped(outputs, 0), 0U);
-  EXPECT_EQ(outputs.Describe({}), "");
+  EXPECT_EQ(outputs.Describe({}), "1 3 13");
 }
 
-TEST_F(EarlierOutputsTest, AQueuedJobThatWritesFewerFilesReliesOnAll) {
-  EarlierOutputs outputs(files_, 0, "3 11 13", /*is_queued=*/true);
+TEST_F(EarlierOutputsTest, ARepeatedJobThatWritesFewerFilesReliesOnAll) {
+  EarlierOutputs outputs(files_, 0, {1, /*repeats_work=*/true, "1 3 11 13"});
   EXPECT_EQ(CountSkipped(outputs, 3), 0U);
   EXPECT_EQ(CountSkipped(outputs, 2), 2U);
 }
@@ -54,10 +51,10 @@ TEST_F(EarlierOutputsTest, AQueuedJobThatWritesFewerFilesReliesOnAll) {
 TEST_F(EarlierOutputsTest, AnOverlongHistoryStandsForAllFilesOfTheUser) {
   std::vector<InodeId> many;
   for (uint64_t inode = UINT64_MAX; many.size() < 1000; --inode) many.emplace_back(inode);
-  const std::string history = EarlierOutputs(files_, 0, "", false).Describe(many);
+  const std::string history = EarlierOutputs(files_, 0, {UINT64_MAX}).Describe(many);
   EXPECT_LT(history.size(), sizeof(JobHistory));
   for (const uint32_t uid : {0U, 1U}) {
-    EarlierOutputs outputs(files_, uid, history, /*is_queued=*/false);
+    EarlierOutputs outputs(files_, uid, {.history = history});
     LookUp(outputs, 15);
     EXPECT_EQ(CountSkipped(outputs, 0), uid == 0 ? 1U : 0U);
   }

@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import os
 
 from harness import main, wait_until
 from mounts.accepted_writes_test import extra_mount
@@ -9,11 +10,15 @@ from recovery.power_cut_test import booted_machine
 from users.job_durability_test import RUNNERS, WRITE, in_new_directory
 from users.shared_host import ADA, BEN, install_for_all, refusal_of, script_as, started_as
 
+ARRIVALS = "cairn watch . --since 0 --no-follow --only arrived"
+ALL = ("lock", "queue", "py_lock", "py_queue")
 # Each job, and the runners under which its retry must fail.
 RETRIES = {"rewrites": (f"{WRITE}; {WRITE.replace('>out', '>>log')}", ()),
            "renames": (f"{WRITE}.$$", ()),
-           "skips": (f"[ -s out ] || {WRITE}", ("lock", "queue")),
-           "marks": (f"[ -e done ] || {{ {WRITE}; : >done; }}", ("queue",))}
+           "verifies": (f"cksum out >/dev/null || {WRITE}", ()),
+           "skips": (f"[ -s out ] || {WRITE}; touch out", ALL),
+           "packs": (f"if [ -e out ]; then gzip out; else {WRITE}; fi", ALL),
+           "marks": (f"[ -e done ] || {{ {WRITE}; : >done; }}", ("lock", "queue", "py_queue"))}
 
 
 @contextlib.contextmanager
@@ -24,16 +29,17 @@ def host_beside_servers(options="rw"):
         install_for_all(c)
         c.mount.chmod(0o777)
 
-        def cut_power():
+        def cut_power(meanwhile=lambda: None):
             script_as(c, 0, "find . -type f -exec cat {} + >/dev/null")
             machine.cut_power([])
+            meanwhile()
             machine.boot()
 
         yield c, point, cut_power
 
 
 def a_retry_on_another_host_fails_only_if_it_skips_what_was_lost():
-    cases = list(itertools.product(RETRIES, ("lock", "queue", "py_lock", "py_queue")))
+    cases = list(itertools.product(RETRIES, ALL))
     with host_beside_servers() as (c, point, cut_power), contextlib.ExitStack() as stack:
         for kind, (script, _) in RETRIES.items():
             script_as(c, ADA, f"mkdir {kind}; echo '{script}; echo; cat <&9' >{kind}/work", point)
@@ -48,7 +54,7 @@ def a_retry_on_another_host_fails_only_if_it_skips_what_was_lost():
         for kind, name in cases:
             place, retry = c.mount / kind / name, f"exec 9</dev/null; {RUNNERS[name]}"
             script_as(c, ADA, "cairn lock run lock -- true; cairn lock run other -- ls -l", place)
-            if name.endswith(RETRIES[kind][1]):
+            if name in RETRIES[kind][1]:
                 for _ in range(2):
                     assert "has skipped" in refusal_of(c, ADA, retry, place), place
                 script_as(c, ADA, "rm -f out done", place)
@@ -57,16 +63,17 @@ def a_retry_on_another_host_fails_only_if_it_skips_what_was_lost():
 
 def an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted():
     with host_beside_servers("root_squash") as (c, point, cut_power):
-        script_as(c, ADA, f"""cairn queue create q; mkdir -p a/deep b c d e f
-            for place in a/deep b c d e f q; do (cd $place; {WRITE}); done; chmod 444 b/out""",
+        script_as(c, ADA, f"""cairn queue create q; mkdir -p a/deep b c d e f g
+            for place in a/deep b c d e f g; do (cd $place; {WRITE}); done; chmod 444 b/out""",
                   point)
         cut_power()
-        script_as(c, ADA, f"cd e; {WRITE}", point)  # These two precede the discovery of the loss.
+        script_as(c, ADA, f"cd e; {WRITE}", point)
         script_as(c, ADA, f"cd f; {WRITE}")
         assert "lost" in refusal_of(c, ADA, "cairn sync .", point)
+        script_as(c, ADA, "mv g/out q")
         wait_until((c.mount / "q/.dead/out").exists, 20, "the incomplete job to be set aside")
         assert "lost writes" in script_as(c, ADA, "cairn queue dead q").stdout
-        arrived = script_as(c, ADA, "cairn watch . --since 0 --no-follow --only arrived").stdout
+        arrived = script_as(c, ADA, ARRIVALS).stdout
         assert "e/out" in arrived and "b/out" not in arrived, arrived
         script_as(c, ADA, "cairn clone c copy; rm d/out")
         restored = script_as(c, ADA, "cairn trash restore d/out 2>&1").stdout
@@ -75,7 +82,9 @@ def an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted():
         assert sorted(listed) == [f"./{place}/out"
                                   for place in ("a/deep", "b", "c", "copy", "d", "q/.dead")], listed
 
-        publications = ["cairn freeze a", "cairn txn --rename b/out done",
+        script_as(c, ADA, "cp -al a linked; mkdir inbox; mv copy inbox")
+        assert not script_as(c, ADA, ARRIVALS, c.mount / "inbox").stdout
+        publications = ["cairn freeze a", "cairn txn --rename b/out done", "cairn freeze linked",
                         """python3 -c 'import cairn
 cairn.transaction(".").symlink("c", "current").commit()'"""]
         for mount, publication in itertools.product((point, point, c.mount), publications):
@@ -88,6 +97,56 @@ cairn.transaction(".").symlink("c", "current").commit()'"""]
         c.cairn("fsck")
 
 
+def jobs_and_the_output_of_killed_workers_are_synced():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, """cairn queue create q; cairn queue create killed
+            cairn queue put killed x; seq 50000 >q/written
+            seq 50000 >moved; mv moved q; seq 50000 >linked; ln linked q""", point)
+        with started_as(c, ADA, "exec cairn queue work killed -- sh -c 'seq 50000 >out; echo; "
+                                "sleep 999'", point) as worker:
+            worker.stdout.readline()
+        script_as(c, ADA, "cairn queue work killed --once -- test -s out")
+        cut_power()
+        script_as(c, ADA, "seq 50000 | cmp out; cairn queue work q --until-empty -- cmp out")
+        assert not list((c.mount / "q").iterdir())
+        script_as(c, ADA, "cairn sync .", point)
+
+
+def a_mount_remembers_the_losses_that_no_lock_file_records():
+    work = f"[ -e out ] || {{ {WRITE}; echo; cat; }}"
+    scripts = [f"cairn lock run ../foreign -- sh -c '{work}'",
+               f"cairn lock run lock -- sh -c '{work}; rm lock'",
+               f"cairn lock run lock -- sh -c '{work}; [ -e out.gz ] || gzip out'",
+               *(f"""python3 -c 'import cairn, os\nwith cairn.{block}: exit(os.system("{work}"))'"""
+                 for block in ('Lock("lock")', 'durable(".")'))]
+    with host_beside_servers() as (c, point, cut_power), contextlib.ExitStack() as stack:
+        script_as(c, BEN, "touch foreign")
+        scripts = [f"mkdir -p {n}; cd {n}; {script}" for n, script in enumerate(scripts)]
+        jobs = [stack.enter_context(started_as(c, ADA, script, point)) for script in scripts]
+        for job in jobs:
+            assert job.stdout.readline() == "\n", job.communicate()
+        cut_power()
+        wait_until(lambda: script_as(c, ADA, "cairn sync --list-incomplete 0").stdout, 30,
+                   "the mount to discover its losses by itself")
+        for job, script in zip(jobs, scripts):
+            assert "/out" in job.communicate(timeout=120)[1] and job.returncode == 1, script
+            assert "has skipped" in refusal_of(c, ADA, script, point), script
+
+
+def a_holder_that_an_outage_has_ended_leaves_its_history():
+    script = f"cairn lock run lock -- sh -c '[ -e out ] || {{ {WRITE}; echo; cat; }}'"
+    with host_beside_servers() as (c, point, cut_power), started_as(c, ADA, script, point) as job:
+        job.stdout.readline()
+        cut_power(meanwhile=lambda: job.wait(120))
+        assert job.returncode == 11
+        wait_until(lambda: os.listxattr(c.mount / "lock")
+                   and script_as(c, ADA, "cairn sync --list-incomplete .").stdout, 30, "the marks")
+        assert "has skipped" in refusal_of(c, ADA, script)
+
+
 if __name__ == "__main__":
     main(a_retry_on_another_host_fails_only_if_it_skips_what_was_lost,
-         an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted)
+         an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted,
+         jobs_and_the_output_of_killed_workers_are_synced,
+         a_mount_remembers_the_losses_that_no_lock_file_records,
+         a_holder_that_an_outage_has_ended_leaves_its_history)

@@ -5,6 +5,7 @@ import os
 import pathlib
 import signal
 import socket
+import subprocess
 
 from harness import is_running, main, wait_until
 from users.shared_host import ADA, BEN, refusal_of, script_as, shared_host, started_as
@@ -113,8 +114,41 @@ def a_result_is_whole_and_replaces_no_waiting_job():
         assert sorted(map(len, results)) == [2, 3, 5001]
 
 
+def a_job_that_cannot_be_finished_does_not_end_its_worker():
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q --attempts 1; mkdir r; chmod 1777 q r")
+        script_as(c, BEN, "mkdir set r/taken; echo >set/f; ln set/f q; cairn freeze set; "
+                          "cairn queue put q --name taken x; cairn queue put q --name good x")
+        assert "denied" in refusal_of(c, ADA, "cairn queue work q --results set -- cat")
+        script_as(c, ADA, "cairn queue work q --results r --until-empty -- cat; test -s r/good")
+
+
+def a_lock_outlasts_the_switch_of_a_link_to_its_directory():
+    with shared_host() as c:
+        script_as(c, ADA, "mkdir a b; touch b/lock; ln -s a current; "
+                          "cairn lock run current/lock -- ln -sfn b current")
+
+
+def ctrl_c_stops_the_script_and_background_programs_may_clean_up():
+    with shared_host() as c:
+        (c.mount / "program").write_text(PROGRAM.split('print("twice"')[0] + 'open("cleaned", "w")')
+        script_as(c, ADA, "cairn lock run lock -- bash -c 'read < <(exec python3 program <&-)'")
+        assert (c.mount / "cleaned").exists()
+        keyboard, terminal = os.openpty()
+        loop = "cairn lock run lock -- sh -c 'echo; exec sleep 99'; echo next"
+        with subprocess.Popen(["env", "--default-signal", "setsid", "-c", "bash", "-c", loop],
+                              cwd=c.mount, env=c.environment, stdin=terminal,
+                              stdout=subprocess.PIPE) as shell:
+            shell.stdout.readline()
+            os.write(keyboard, b"\x03")
+            assert shell.communicate(timeout=30)[0] == b""
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
          a_filter_finishes_before_its_job_is_done, jobs_run_side_by_side_and_dead_letters_say_why,
-         a_result_is_whole_and_replaces_no_waiting_job)
+         a_result_is_whole_and_replaces_no_waiting_job,
+         a_job_that_cannot_be_finished_does_not_end_its_worker,
+         a_lock_outlasts_the_switch_of_a_link_to_its_directory,
+         ctrl_c_stops_the_script_and_background_programs_may_clean_up)

@@ -29,6 +29,29 @@ TEST_F(UsageTest, SubdirectoriesComeInPages) {
   EXPECT_FALSE(last.has_next());
 }
 
+TEST_F(UsageTest, AnIncompleteFileIsFoundUnderEachOfItsLinks) {
+  fs_.MakeDirectory("/d");
+  fs_.MakeFile("/f");
+  fs_.Link("/f", "/d/link");
+  v1::Command mark;
+  mark.mutable_set_attributes()->set_inode(fs_.Resolve("/f").value);
+  mark.mutable_set_attributes()->mutable_mark_incomplete();
+  ASSERT_EQ(fs_.Run(mark), Code::kOk);
+  v1::GetUsageRequest request;
+  request.set_inode(fs_.Resolve("/d").value);
+  request.set_finds_linked_incomplete(true);
+  const auto count = [&] {
+    const v1::GetUsageResponse usage = *ReadUsage(*fs_.store().View(), request, true);
+    return std::pair(usage.total().incomplete_files(), usage.linked_incomplete_size());
+  };
+  EXPECT_EQ(count(), std::pair(0UL, 1));
+  fs_.Unlink("/f");
+  EXPECT_EQ(count(), std::pair(1UL, 0));
+  EXPECT_FALSE(fs_.Find<v1::Sums>(schema::LinkedIncompleteKey(fs_.Resolve("/d/link"))));
+  fs_.Truncate("/d/link", 0);
+  EXPECT_EQ(count(), std::pair(0UL, 0));
+}
+
 TEST_F(UsageTest, ARemovedFileCountsForItsOwnerUntilItIsClosed) {
   const uint64_t session = fs_.OpenSession("holder");
   ASSERT_EQ(fs_.MakeFile("/f"), Code::kOk);

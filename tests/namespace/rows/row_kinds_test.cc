@@ -72,7 +72,8 @@ std::vector<std::string> KeysOfNoInode() {
           TrashQueueKey(/*is_large=*/true, 1, 1),
           TrashedInodeKey(kOwner),
           TrashedDeletionKey({}),
-          TrashedDirectoryKey(kOwner)};
+          TrashedDirectoryKey(kOwner),
+          schema::LinkedIncompleteKey(kOwner)};
 }
 
 TEST(RowKindsTest, TheTableAndTheKeysAgree) {
