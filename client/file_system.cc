@@ -14,6 +14,7 @@
 #include "client/file_operations.h"
 #include "client/file_reopener.h"
 #include "client/inode_pins.h"
+#include "client/interrupted_jobs.h"
 #include "client/locks/lock_manager.h"
 #include "client/mapped_holes.h"
 #include "client/metadata/conversions.h"
@@ -329,7 +330,9 @@ class Mount final : public MountedFileSystem {
                                     is_copy ? std::nullopt : std::optional(bytes),
                                     last_earlier_loss);
   }
-  void SyncSoon(const std::vector<InodeId>& files) override { write_back_.SyncSoon(files); }
+  void OnJobInterrupted(InodeId subject, const std::vector<InodeId>& files) override {
+    interrupted_.Add(subject, files);
+  }
   void StoreHistorySoon(const Identity& who, InodeId lock, const std::string& history) override {
     incomplete_.StoreHistorySoon(ForClusterVersion(who), lock, history);
   }
@@ -490,9 +493,11 @@ class Mount final : public MountedFileSystem {
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   IncompleteFiles incomplete_{parts_, *this};
   SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_};
+  InterruptedJobs interrupted_{parts_, write_back_, incomplete_};
   CachedHoleCheck cached_holes_{parts_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
-  Transactions transactions_{leader_, session_, pool_, command_timeout_};
+  Transactions transactions_{leader_, session_, pool_, command_timeout_,
+                             [this] { return interrupted_.HoldsAny(); }};
   FileCalls file_calls_{leader_, session_, delegation_, command_timeout_};
 
   ThreadPool unleased_pool_{"client-frozen", 2};  // Opens after a thaw must not delay a renewal.
@@ -526,11 +531,12 @@ Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource act
     file_operations_.BeforeSessionLoss(lost);
   });
   session_.AfterLoss([this] { reopener_.AfterSessionLoss(); });
-  session_.AfterReclaim([this] { write_back_.SyncClosedSoon(); });
+  session_.AfterReclaim([this] { interrupted_.OnNewLeader(); });
 }
 
 LockManager::Handles Mount::LockHandles() {
   LockManager::Handles handles;
+  handles.delays_release = [this](InodeId file) { return interrupted_.HoldsLockOf(file); };
   handles.for_close = [this](const OpenFilePtr& file) {
     return reopener_.Newest(UnleasedOpens::LeasedIfAny(file));
   };

@@ -394,8 +394,8 @@ class MountedFileSystem {
                                           uint64_t /*last_earlier_loss*/) {
     return LostFiles();
   }
-  // Syncs the files in the background.
-  virtual void SyncSoon(const std::vector<InodeId>& /*files*/) {}
+  // Syncs the files of a job that has not. After an outage, the lock of `subject` waits for that.
+  virtual void OnJobInterrupted(InodeId /*subject*/, const std::vector<InodeId>& /*files*/) {}
   // Sets kHistoryAttribute in the background, as soon as a leader answers.
   virtual void StoreHistorySoon(const Identity& /*who*/, InodeId /*lock*/,
                                 const std::string& /*history*/) {}

@@ -95,15 +95,17 @@ void IncompleteFiles::StoreHistorySoon(const Identity& who, InodeId lock,
   request.set_name(kHistoryAttribute);
   request.set_value(history);
   if (mount_.options.read_only) return;
+  ++pending_histories_;
   pool_.Submit([this, request] { StoreHistory(request); });
 }
 
 void IncompleteFiles::StoreHistory(const v1::SetXattrRequest& request) {
   const auto entry = mount_.metadata.WithTimeout(kBackgroundMarkTimeout)
                          .Change<v1::EntryResponse>(v1::METADATA_SET_XATTR, request);
-  if (entry) return LearnOwnChange(*entry);
-  if (MayRetryUnchanged(entry.error().code()))
-    pool_.RunAfter(kBackgroundMarkTimeout / 10, [this, request] { StoreHistory(request); });
+  if (!entry && MayRetryUnchanged(entry.error().code()))
+    return pool_.RunAfter(kBackgroundMarkTimeout / 10, [this, request] { StoreHistory(request); });
+  if (entry) LearnOwnChange(*entry);
+  --pending_histories_;
 }
 
 Result<bool> IncompleteFiles::IsIncomplete(InodeId file) {
@@ -198,7 +200,7 @@ Result<LostFiles> IncompleteFiles::FindAtOrBelow(const Identity& who, InodeId to
   RETURN_IF_ERROR(Run(top, search));
   std::string names;
   for (const Found& file : search.files) {
-    if (!file.path.empty() && names.size() < kMaxNameBytes * 2)
+    if (!file.path.empty() && names.size() < size_t{2} * kMaxNameBytes)
       names += (names.empty() ? ", such as " : ", ") + Printable(file.path, kMaxNameBytes);
   }
   LostFiles lost;

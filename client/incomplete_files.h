@@ -27,6 +27,7 @@ class IncompleteFiles {
   void StoreMarksSoon();
   // As in MountedFileSystem.
   void StoreHistorySoon(const Identity& who, InodeId lock, const std::string& history);
+  bool has_pending_histories() const { return pending_histories_ > 0; }
 
   // The error names the first few that the caller may list, relative to `top`.
   Result<LostFiles> FindAtOrBelow(const Identity& who, InodeId top);
@@ -58,6 +59,7 @@ class IncompleteFiles {
   const MountParts& mount_;
   MountedFileSystem& files_;
   std::atomic<bool> is_storing_{false};
+  std::atomic<int> pending_histories_{0};
   ThreadPool pool_{"client-marks"};
 };
 

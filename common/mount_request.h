@@ -42,7 +42,7 @@ inline constexpr char kSyncBelowAttribute[] = "system.cairn.sync_below";
 // not listed. Removing it accepts the file as it is.
 inline constexpr char kIncompleteAttribute[] = "system.cairn.incomplete";
 inline constexpr char kIncompleteAdvice[] =
-    "Rewrite or remove all that 'cairn sync --list-incomplete' shows, or use --accept-incomplete";
+    "Replace or remove all that 'cairn sync --list-incomplete' shows, or use --accept-incomplete";
 
 // Text that tells the next attempt of a job which outputs it must not rely on. Only mounts read it.
 // It is kept in the failure record of a queue's job, and in this attribute of a lock file.
@@ -51,7 +51,8 @@ inline constexpr char kHistoryAttribute[] = "user.cairn.history";
 inline constexpr char kUnknownHistory[] = "0 0 0";  // An earlier attempt has left none.
 
 struct ScopeRequest {
-  uint32_t includes_all = 0;    // The writes of all processes count.
+  uint16_t adopts_orphans = 0;  // The job runs below a subreaper.
+  uint16_t includes_all = 0;    // The writes of all processes count.
   uint16_t stores_history = 0;  // The descriptor is of a lock file, which the caller may write.
   uint16_t repeats_work = 0;    // Every attempt of this job writes about the same files.
   uint64_t job = 0;             // Is the same for all attempts.

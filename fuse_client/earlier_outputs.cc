@@ -17,7 +17,7 @@ constexpr size_t kMaxSkippedPaths = 16;
 }  // namespace
 
 EarlierOutputs::EarlierOutputs(MountedFileSystem& files, uint32_t uid, const JobDescription& job)
-    : files_(files), uid_(uid), repeats_work_(job.repeats_work), own_{job.id} {
+    : files_(files), uid_(uid), repeats_work_(job.repeats_work), job_file_(job.id), own_{job.id} {
   if (job.history.empty()) return;
   std::istringstream numbers(job.history);
   numbers >> last_.job >> last_.files_written;
@@ -36,10 +36,15 @@ bool EarlierOutputs::Contains(InodeId file) const {
   return output != outputs_.end() && output->second != Use::kModified;
 }
 
+bool EarlierOutputs::IsOlderThanJob(const Entry& entry) const {
+  const Result<Entry> job = files_.GetAttributes(job_file_);
+  return job && entry.attributes.st_ctim.tv_sec < job->birth_time.seconds;
+}
+
 void EarlierOutputs::OnLookedUp(const Entry& entry) {
   const InodeId inode(entry.attributes.st_ino);
   const bool is_suspect = includes_any_ && entry.attributes.st_uid == uid_ &&
-                          (entry.is_incomplete || !files_.IsSettled(inode));
+                          (entry.is_incomplete ? !IsOlderThanJob(entry) : !files_.IsSettled(inode));
   const absl::MutexLock lock(&mu_);
   if (outputs_.contains(inode) || (is_suspect && outputs_.size() < kMaxOutputsFollowed))
     outputs_[inode] = std::max(outputs_[inode], Use::kReliedOn);
@@ -54,9 +59,10 @@ void EarlierOutputs::OnModified(InodeId file) {
 // A job may skip its work because of a marker file or a listing, without a look at the output.
 std::vector<InodeId> EarlierOutputs::Finish(uint64_t files_written) {
   const absl::MutexLock lock(&mu_);
-  const bool has_skipped_work =
-      repeats_work_ && own_.job == last_.job && files_written < last_.files_written;
+  const bool has_skipped_work = repeats_work_ && own_.job == last_.job && last_.files_written > 0 &&
+                                files_written <= last_.files_written / 2;
   own_.files_written = has_skipped_work ? last_.files_written : files_written;
+  if (own_.job == last_.job && !has_skipped_work) has_redone_work_ = true;
   std::vector<InodeId> inodes;
   for (auto& [inode, use] : outputs_) {
     if (has_skipped_work) use = std::max(use, Use::kReliedOn);
@@ -97,7 +103,8 @@ std::string EarlierOutputs::Describe(const std::vector<InodeId>& unconfirmed) co
   if (inodes.empty()) return "";
   if (includes_any_ || inodes.size() > kMaxOutputsInHistory) inodes.emplace();
   while (inodes.size() > kMaxOutputsInHistory) inodes.erase(std::prev(inodes.end()));
-  const Attempt& attempt = unconfirmed.empty() ? last_ : own_;
+  Attempt attempt = unconfirmed.empty() ? last_ : own_;
+  if (unconfirmed.empty() && has_redone_work_) attempt.files_written = 0;
   std::string text = fmt::format("{} {}", attempt.job, attempt.files_written);
   for (const InodeId inode : inodes) text += fmt::format(" {}", inode.value);
   return text;

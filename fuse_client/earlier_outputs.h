@@ -16,6 +16,8 @@ struct JobDescription {
   uint64_t id = 0;  // These two are as in ScopeRequest.
   bool repeats_work = false;
   std::string history{};
+  InodeId subject{};  // The inode of the scope's descriptor.
+  bool adopts_orphans = false;
   // If set, it stores the history of a job that has ended without a finished sync.
   std::function<void(const std::string&)> store_history{};
 };
@@ -47,13 +49,17 @@ class EarlierOutputs {
   };
   enum class Use { kNone, kReliedOn, kModified };
 
+  bool IsOlderThanJob(const Entry& entry) const;
+
   MountedFileSystem& files_;
   const uint32_t uid_;
   const bool repeats_work_;
+  const InodeId job_file_;     // Exists only for a job of a queue.
   bool includes_any_ = false;  // Only the constructor sets these two.
   Attempt last_;
   mutable absl::Mutex mu_;  // Not held while the file system is called.
   Attempt own_ ABSL_GUARDED_BY(mu_);
+  bool has_redone_work_ ABSL_GUARDED_BY(mu_) = false;
   std::map<InodeId, Use> outputs_ ABSL_GUARDED_BY(mu_);
 };
 

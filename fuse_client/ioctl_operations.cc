@@ -77,7 +77,8 @@ void BeginScope(fuse_req_t request, InodeId inode, const fuse_file_info* file, c
   ScopeRequest scope;
   std::memcpy(&scope, input, sizeof(scope));
   scope.history.back() = '\0';
-  JobDescription job{scope.job, scope.repeats_work != 0, scope.history.data()};
+  JobDescription job{scope.job, scope.repeats_work != 0, scope.history.data(), inode,
+                     scope.adopts_orphans != 0};
   if (scope.stores_history != 0) {
     job.store_history = [&files = FileSystemOf(request), inode,
                          who = IdentifyCommandCaller(request)](const std::string& history) {

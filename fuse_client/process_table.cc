@@ -61,8 +61,16 @@ std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
   const ProcessIds ids{.process = static_cast<uint32_t>(NumberIn(status, "Tgid", 10)),
                        .parent = static_cast<uint32_t>(NumberIn(status, "PPid", 10)),
                        .group = static_cast<uint32_t>(NumberIn(status, "NSpgid", 10)),
+                       .session = static_cast<uint32_t>(NumberIn(status, "NSsid", 10)),
                        .is_container_shim = status.starts_with("Name:\tcontainerd-shim")};
   return ids.process == 0 ? std::nullopt : std::optional(ids);
+}
+
+std::vector<uint32_t> ListChildrenOfInit() {
+  std::istringstream numbers(ReadProcFile("/proc/1/task/1/children"));
+  std::vector<uint32_t> children;
+  for (uint32_t child = 0; numbers >> child;) children.push_back(child);
+  return children;
 }
 
 std::vector<uint32_t> ListContainerClients() {

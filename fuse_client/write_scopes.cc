@@ -64,6 +64,12 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
               .start = {{}, files_.LastLoss(), includes_all},
               .job = job,
               .earlier = std::make_shared<EarlierOutputs>(files_, owner.uid, job)};
+  if (!job.adopts_orphans) {
+    scope.session = lineage->session;
+    scope.older_processes = ListChildrenOfInit();
+    scope.older_processes.insert(scope.older_processes.end(), lineage->processes.begin(),
+                                 lineage->processes.end());
+  }
   {
     const absl::MutexLock lock(&mu_);
     scopes_[handle] = std::move(scope);
@@ -76,16 +82,24 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
   for (const InodeId file : mapped) begun->second.files[file] = ++writes_;
 }
 
-// A process whose ancestors cannot be seen counts for all scopes of its user. An orphan has lost
-// them, and counts for those of its process group. A hidden job of root may become any user.
+// An orphan has lost the leader of its process group as an ancestor, or is a new child of
+// process 1.
+bool WriteScopes::Scope::MayHaveOrphaned(const Lineage& lineage) const {
+  const std::vector<uint32_t>& chain = lineage.processes;
+  if (job.adopts_orphans) return false;
+  if (lineage.group == group && group != 0 && std::ranges::count(chain, group) == 0) return true;
+  return lineage.session == session && chain.size() >= 2 && chain.back() == 1 &&
+         std::ranges::count(older_processes, chain[chain.size() - 2]) == 0;
+}
+
+// A process whose ancestors cannot be seen counts for all scopes of its user. A hidden job of root
+// may become any user.
 bool WriteScopes::Scope::Includes(const Lineage& lineage, uint32_t user) const {
   if (std::ranges::count(lineage.processes, process) > 0) return true;
   if (lineage.starters != nullptr && std::ranges::count(lineage.starters->processes, process) > 0)
     return true;
   if (uid == 0 && process == 0 && lineage.processes.empty()) return true;
-  const bool is_orphan =
-      lineage.group == group && group != 0 && std::ranges::count(lineage.processes, group) == 0;
-  return user == uid && (process == 0 || !lineage.is_complete || is_orphan);
+  return user == uid && (process == 0 || !lineage.is_complete || MayHaveOrphaned(lineage));
 }
 
 void WriteScopes::OnWritten(Actor writer, InodeId file, bool changes_bytes) {
@@ -216,7 +230,7 @@ void WriteScopes::End(uint64_t handle) {
   const Scope& scope = ended.mapped();
   if (scope.is_synced) return;
   const std::vector<InodeId> unconfirmed = files_.ListUnconfirmed(scope.Collect());
-  files_.SyncSoon(unconfirmed);
+  files_.OnJobInterrupted(scope.job.subject, unconfirmed);
   scope.earlier->Finish(scope.files_written);
   const std::string history = scope.earlier->Describe(unconfirmed);
   if (!unconfirmed.empty() && scope.job.store_history) scope.job.store_history(history);

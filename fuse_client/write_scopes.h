@@ -72,7 +72,11 @@ class WriteScopes {
     bool is_synced = false;
     uint64_t files_written = 0;
     std::shared_ptr<EarlierOutputs> earlier{};
+    uint32_t session = 0;
+    std::vector<uint32_t>
+        older_processes{};  // Its ancestors, and the earlier children of process 1.
 
+    bool MayHaveOrphaned(const Lineage& lineage) const;
     bool Includes(const Lineage& lineage, uint32_t user) const;
     WrittenFiles Collect() const;
   };

@@ -229,6 +229,7 @@ COVERED_BY = {
     "client/incomplete_files.cc": "tests/client/write_back_test.cc",
     "fuse_client/process_lineages.cc": "tests/fuse_client/write_scopes_test.cc",
     "metaserver/books/incomplete_links.cc": "tests/metaserver/books/usage_test.cc",
+    "client/interrupted_jobs.cc": "tests/client/write_back_test.cc",
     "client/unsynced_files.cc": "tests/client/write_back_test.cc",
     "client/local_read/local_grant.cc": "tests/client/local_read/local_reads_test.cc",
     "client/local_read/local_page_view.cc": "tests/chunkserver/local/local_page_test.cc",

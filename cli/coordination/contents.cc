@@ -86,7 +86,8 @@ Status StagedContents::Fill(std::string_view head, int rest, v1::Step& put) {
   const std::string path =
       fmt::format("{}.cairn-put.{:08x}{:08x}", put.path().substr(0, put.path().rfind('/') + 1),
                   random(), random());
-  const std::string what = "a hidden file beside " + Printable(put.path());
+  const std::string what =
+      "a hidden file beside " + (put.path().empty() ? "the new one" : Printable(put.path()));
   const Descriptor file(::openat(directory_, path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                                  ModeOfStaged(directory_, put)));
   if (!file.is_open()) return Status::FromErrno(errno, what);

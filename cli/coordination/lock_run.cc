@@ -180,15 +180,16 @@ Result<ExitCode> RunLockRun(const LockRunOptions& options, const Console& consol
                           console);
   RETURN_IF_ERROR(file);
   AwaitHolderOfRemovedFile(file->get(), options.path);
-  ASSIGN_OR_RETURN(
-      WriteScope scope,
-      options.no_sync
-          ? WriteScope()
-          : WriteScope::Begin(file->get(), mount_point,
-                              {.includes_all = options.sync_mount,
-                               .job = IdentifyLockedJob(options),
-                               .history = LoadLockHistory(file->get()),
-                               .stores_history = ::eaccess(options.path.c_str(), W_OK) == 0}));
+  const bool may_write = ::eaccess(options.path.c_str(), W_OK) == 0;
+  std::string history = LoadLockHistory(file->get());
+  if (history.empty() && !may_write) history = kUnknownHistory;
+  ASSIGN_OR_RETURN(WriteScope scope, options.no_sync
+                                         ? WriteScope()
+                                         : WriteScope::Begin(file->get(), mount_point,
+                                                             {.includes_all = options.sync_mount,
+                                                              .job = IdentifyLockedJob(options),
+                                                              .history = history,
+                                                              .stores_history = may_write}));
   return RunUnderLock(options, file->get(), scope, console);
 }
 

@@ -47,9 +47,10 @@ struct WorkOptions {
 
 struct JobAttempt {
   ExitCode code = ExitCode::kOk;
-  std::string failure{};  // It is empty if the job is done.
-  bool is_last = false;   // The worker was asked to end, or its command cannot be started.
-  std::string output{};   // Only its end.
+  std::string failure{};    // It is empty if the job is done.
+  bool is_last = false;     // The worker was asked to end, or its command cannot be started.
+  std::string output{};     // Only its end.
+  bool is_cut_off = false;  // An outage has ended the command.
 };
 
 class QueueWorker {
@@ -101,7 +102,7 @@ class QueueWorker {
     const HeldSignals signals;
     history_.clear();
     const Result<JobAttempt> ended = Attempt(job, signals);
-    if (!ended && !history_.empty() && history_ != kUnknownHistory)
+    if (!ended && ended.error().code() != ErrorCode::kOutcomeUnknown)
       RecordFailure(job, {ExitCodeOf(ended.error()), ended.error().message()});
     ASSIGN_OR_RETURN(const JobAttempt attempt, ended);
     Tell(job, attempt);
@@ -185,9 +186,9 @@ class QueueWorker {
     } else if (attempt.failure.empty()) {
       attempt.failure = fmt::format("the command ended with exit code {}", end.exit_code);
     }
+    attempt.is_cut_off = end.cause == CommandEnd::Cause::kUnconfirmed;
     // The next attempt may keep what this one has written.
-    if (attempt.is_last || end.cause == CommandEnd::Cause::kUnconfirmed || !scope.is_recorded())
-      return attempt;
+    if (attempt.is_last || attempt.is_cut_off || !scope.is_recorded()) return attempt;
     if (const Result<SyncAnswer> synced = scope.Sync()) {
       history_ = scope.history();
       if (synced->lost_files > 0) attempt.failure += "; " + StatusOfSync(*synced).message();
@@ -251,6 +252,8 @@ class QueueWorker {
 
   Status Release(const v1::StepResult& job, const JobAttempt& attempt) {
     RecordFailure(job, attempt);
+    if (attempt.is_cut_off)
+      return Open();  // The mount gives the job back once its files are checked.
     v1::Step release = StepAt(v1::Step::RELEASE, "");
     release.set_inode(job.inode());
     return internal::StatusOf(owner_.Run(release));

@@ -124,7 +124,7 @@ Result<WriteScope> WriteScope::Begin(int descriptor, std::string mount_point,
   WriteScope scope;
   scope.mount_point_ = std::move(mount_point);
   scope.history_ = options.history;
-  ScopeRequest argument{options.includes_all ? 1U : 0U,
+  ScopeRequest argument{/*adopts_orphans=*/1, options.includes_all ? uint16_t{1} : uint16_t{0},
                         options.stores_history ? uint16_t{1} : uint16_t{0}, /*repeats_work=*/1,
                         options.job};
   options.history.copy(argument.history.data(), argument.history.size() - 1);

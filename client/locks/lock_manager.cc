@@ -378,6 +378,10 @@ Status LockManager::Release(MetadataClient& metadata, const LockOwner& owner, ui
 // The file is closed, so no caller can retry. Without a retry here, other processes would wait
 // until the mount ends.
 void LockManager::ReleaseWithRetry(MetadataClient& metadata, const LockOwner& owner) {
+  if (handles_.delays_release(owner.inode)) {
+    ReleaseLater(owner);
+    return EndRelease(owner);
+  }
   const Status status = Release(metadata, owner, 0, FileLock().last);
   if (IsTransient(status.code())) {
     LOG_WARN("lock of a closed file not let go, tried again inode={} error={}", owner.inode,

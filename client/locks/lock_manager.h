@@ -35,6 +35,9 @@ class LockManager final : public FileLocks {
     using Map = std::function<std::shared_ptr<OpenFile>(const std::shared_ptr<OpenFile>&)>;
     Map for_request;  // It may open the file again.
     Map for_close;
+    std::function<bool(InodeId)> delays_release = [](InodeId) {
+      return false;
+    };  // Of a closed file.
   };
   LockManager(MetadataClient* metadata, Handles handles)
       : LockManager(metadata, std::move(handles), Timing()) {}

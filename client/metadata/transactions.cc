@@ -84,6 +84,9 @@ void Transactions::EndOwner(uint64_t owner) {
 // The end of the session ends the locks too.
 void Transactions::EndLocks(uint64_t owner, Holdings holdings) {
   if (session_.Current() != holdings.session) return;
+  if (delays_end_())
+    return pool_.RunAfter(std::chrono::seconds(1),
+                          [this, owner, holdings] { EndLocks(owner, holdings); });
   v1::CloseRequest request;
   request.set_session(holdings.session.value);
   request.set_lock_owner(owner);

@@ -17,8 +17,14 @@ namespace cairn::client {
 // Thread-safe. Its arguments must outlive it, and the pool must stop first.
 class Transactions {
  public:
-  Transactions(LeaderChannel& leader, Session& session, ThreadPool& pool, Duration timeout)
-      : leader_(leader), session_(session), pool_(pool), timeout_(timeout) {}
+  // EndOwner() waits while `delays_end` returns true.
+  Transactions(LeaderChannel& leader, Session& session, ThreadPool& pool, Duration timeout,
+               std::function<bool()> delays_end)
+      : leader_(leader),
+        session_(session),
+        pool_(pool),
+        timeout_(timeout),
+        delays_end_(std::move(delays_end)) {}
 
   // Takes a serialized request, and returns the response. `admit` may refuse a change, and is asked
   // under each session that it goes to. After any error but kOutcomeUnknown nothing has changed
@@ -43,6 +49,7 @@ class Transactions {
   Session& session_;
   ThreadPool& pool_;
   const Duration timeout_;
+  const std::function<bool()> delays_end_;
   absl::Mutex mu_;
   absl::flat_hash_map<uint64_t, Holdings> owners_ ABSL_GUARDED_BY(mu_);
 };

@@ -500,7 +500,7 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
       LOG_ERROR("buffered data lost inode={} offset={} bytes={} cause=\"{}\"", id(), frame.offset,
                 frame.length, cause);
     }
-    RecordLoss(cause, /*can_commit=*/true);
+    RecordLoss(cause);
   }
   if (frame.end() > contents_.attributes().size() &&
       intent_.Covers(contents_.ChunkOf(frame.offset))) {
@@ -548,7 +548,10 @@ v1::CommitWriteRequest FileWriter::BeginCommit() {
   const bool has_feed = context_.metadata->session().cluster_version() >= kBooksClusterVersion;
   if (request.last() && references_.OnIntentEnding(has_feed)) request.set_keeps_open(true);
   if (complete && !promotes) must_end_intent_ = false;
-  if (!promotes) request.set_has_lost_writes(std::exchange(must_report_loss_, false));
+  if (!promotes) {
+    request.set_has_lost_writes(must_report_loss_ || marks_with_next_commit_);
+    must_report_loss_ = marks_with_next_commit_ = false;
+  }
   ReleaseLeaseIfLast(request);
   return request;
 }

@@ -324,7 +324,7 @@ class FileWriter final : public ReadableFile {
 
   // Tells the handles and the mount's LossLog.
   void LogLoss(LossCause cause, const Status& error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void RecordLoss(const Status& cause, bool can_commit = false) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecordLoss(const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RecordPowerLoss(const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   LossLog& losses() const { return context_.metadata->session().losses(); }
   // The error says what the mount waits for.
@@ -353,11 +353,12 @@ class FileWriter final : public ReadableFile {
   FileReferences references_ ABSL_GUARDED_BY(mu_);
   // Each of these needs a commit, even one without writes.
   bool must_end_intent_ ABSL_GUARDED_BY(mu_) = false;    // Only readers are left.
-  bool must_report_loss_ ABSL_GUARDED_BY(mu_) = false;   // The next commit marks the file.
+  bool must_report_loss_ ABSL_GUARDED_BY(mu_) = false;   // The trash keeps an incomplete file.
   uint64_t last_mapped_write_ ABSL_GUARDED_BY(mu_) = 0;  // As numbered by `rounds_`.
   uint64_t last_unawaited_write_ ABSL_GUARDED_BY(mu_) = 0;
+  bool marks_with_next_commit_ ABSL_GUARDED_BY(mu_) = false;
   Status last_loss_ ABSL_GUARDED_BY(mu_);
-  bool has_reported_loss_ ABSL_GUARDED_BY(mu_) = false;  // Since it was emptied or unlinked.
+  bool has_lost_unlinked_ ABSL_GUARDED_BY(mu_) = false;  // That is reported once.
 
   bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;
   int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // Number of callers in AwaitProgress.

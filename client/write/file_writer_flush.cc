@@ -183,8 +183,10 @@ Result<FileWriter::SyncSnapshot> FileWriter::SnapshotForSync(Deadline deadline) 
 
 void FileWriter::OnSnapshotSynced(uint64_t acknowledgements, const SyncOutcome& outcome) {
   absl::MutexLock lock(&mu_);
-  syncs_.OnCopySynced(acknowledgements, outcome.left);
-  if (!outcome.lost.ok()) RecordPowerLoss(outcome.lost);
+  // A concurrent sync may have finished before the power failed.
+  const bool was_unsynced = syncs_.All().HasOwnWrites();
+  if (was_unsynced) syncs_.OnCopySynced(acknowledgements, outcome.left);
+  if (was_unsynced && !outcome.lost.ok()) RecordPowerLoss(outcome.lost);
 }
 
 UnsyncedChunks FileWriter::Unsynced() const {

@@ -90,18 +90,17 @@ void FileWriter::OnPageRefused(const Status& cause) {
 }
 
 // A commit marks the file before its close can announce it as complete.
-void FileWriter::RecordLoss(const Status& cause, bool can_commit) {
+void FileWriter::RecordLoss(const Status& cause) {
   context_.kernel->OnWriteFailed(owner_.kernel_pages());
-  const LossCause kind = CauseOfLoss(*this, *context_.metadata, cause);
-  can_commit &= kind != v1::MountLoss::CAUSE_SESSION_LOST;
-  if ((can_commit || references_.unlinked()) && !std::exchange(has_reported_loss_, true) &&
-      context_.metadata->session().cluster_version() >= kDeletionsClusterVersion) {
+  const bool has_marks = context_.metadata->session().cluster_version() >= kDeletionsClusterVersion;
+  marks_with_next_commit_ = has_marks;
+  if (references_.unlinked() && !std::exchange(has_lost_unlinked_, true) && has_marks) {
     must_report_loss_ = true;
     context_.pool->Submit([self = Shared()] { self->Advance(); });
   }
   if (abandoned()) return;
   errors_.Record(cause);
-  LogLoss(kind, cause);
+  LogLoss(CauseOfLoss(*this, *context_.metadata, cause), cause);
 }
 
 void FileWriter::RecordPowerLoss(const Status& cause) {
@@ -114,7 +113,7 @@ void FileWriter::RecordPowerLoss(const Status& cause) {
 void FileWriter::OnEmptied() {
   absl::MutexLock lock(&mu_);
   syncs_.ForgetOwnWrites();
-  must_report_loss_ = has_reported_loss_ = false;
+  marks_with_next_commit_ = false;
   last_loss_ = OkStatus();
 }
 
@@ -222,7 +221,6 @@ void FileWriter::BeginIntentToTell() {
 void FileWriter::OnUnlinked() {
   absl::MutexLock lock(&mu_);
   references_.OnUnlinked();
-  has_reported_loss_ = false;
   charges_.set_directory(kNoDirectory);
   set_abandoned(references_.IsAbandoned());
 }

@@ -12,8 +12,9 @@ from ._mount import (BEGIN_SCOPE_REQUEST, SYNC_ATTRIBUTE, SYNC_BELOW_ATTRIBUTE, 
                      Directory, Path, explain, ioctl)
 
 _SYNC_ANSWER = struct.Struct("3Q1000s3072s")
+UNKNOWN_HISTORY = b"0 0 0"
 _HISTORY_BYTES = 1024
-_SCOPE_REQUEST = struct.Struct(f"I2HQ{_HISTORY_BYTES}s")
+_SCOPE_REQUEST = struct.Struct(f"2x3HQ{_HISTORY_BYTES}s")
 _LEADS_NOWHERE = {errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.EACCES, errno.ENAMETOOLONG,
                   errno.ESTALE, errno.EOPNOTSUPP, errno.ENODATA}
 

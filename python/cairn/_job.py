@@ -7,14 +7,12 @@ import re
 import traceback
 from collections.abc import Callable
 
-from ._durable import WriteScope
+from ._durable import UNKNOWN_HISTORY, WriteScope
 from ._errors import ConditionFailed, LockLost, OutcomeUnknown
 from ._files import read_contents
 from ._mount import Directory
 from ._transaction import MOST_STEP_BYTES, Seconds, Transaction, whole_seconds
 from ._wire import Message
-
-_UNKNOWN_HISTORY = b"0 0 0"
 
 
 def load_history(queue: str, taken: Message) -> bytes:
@@ -27,7 +25,7 @@ def load_history(queue: str, taken: Message) -> bytes:
             if re.fullmatch("[0-9 ]{0,1023}", history) and (
                     history or record["attempt"] == taken["attempts"] - 1):
                 return history.encode()
-    return _UNKNOWN_HISTORY if taken["attempts"] > 1 else b""
+    return UNKNOWN_HISTORY if taken["attempts"] > 1 else b""
 
 
 class Worker:
@@ -139,7 +137,7 @@ class Job:
         """A cluster before version 4 refuses the record."""
         history = self._scope.history if self._scope else b""
         record = {"attempt": self.attempts, "host": os.uname().nodename, "cause": cause[:100],
-                  "history": (history if history or is_synced else _UNKNOWN_HISTORY).decode()}
+                  "history": (history if history or is_synced else UNKNOWN_HISTORY).decode()}
         while len(data := json.dumps({**record, "output": output}).encode()) > MOST_STEP_BYTES:
             output = output[len(output) // 4 + 1:]
         with contextlib.suppress(OSError, OutcomeUnknown):

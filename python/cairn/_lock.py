@@ -7,8 +7,8 @@ import os
 import struct
 import threading
 
-from ._durable import WriteScope, identify, is_success
-from ._errors import LockLost
+from ._durable import UNKNOWN_HISTORY, WriteScope, identify, is_success
+from ._errors import LockLost, Unavailable
 from ._mount import LOCK_TOKEN_REQUEST, Path, explain
 
 _HISTORY_ATTRIBUTE = "user.cairn.history"
@@ -20,6 +20,7 @@ class _LockFile:
 
     def __init__(self, path: str) -> None:
         self.path, self.token = path, 0
+        self._is_unsynced = False  # The mount then decides when the lock passes on.
         # With fs.protected_regular, O_CREAT fails for another user's file in a sticky directory.
         try:
             self.descriptor = os.open(path, os.O_RDONLY)
@@ -47,13 +48,16 @@ class _LockFile:
         try:
             return os.getxattr(self.descriptor, _HISTORY_ATTRIBUTE)
         except OSError:
-            return b""
+            return b"" if os.access(self.path, os.W_OK) else UNKNOWN_HISTORY
 
     def sync(self, scope: WriteScope) -> None:
         """Leaves the history for the next holder, if this one may write the file."""
         before = scope.history
         try:
             scope.sync()
+        except Unavailable:
+            self._is_unsynced = True
+            raise
         finally:
             with contextlib.suppress(OSError):
                 if scope.history not in (before, b""):
@@ -77,7 +81,7 @@ class _LockFile:
 
     def close(self, unlock: bool = True) -> None:
         """A child may share the descriptor, and the close of a lost lock's file may fail."""
-        if unlock:
+        if unlock and not self._is_unsynced:
             with contextlib.suppress(OSError):
                 fcntl.flock(self.descriptor, fcntl.LOCK_UN)
         with contextlib.suppress(OSError):

@@ -305,6 +305,26 @@ TEST_F(WriteBackTest, ADroppedWriteMarksItsFileUntilThatIsRewritten) {
   EXPECT_EQ(ValueOf(mount_->SyncAtOrBelow(who_, inode_, kPatience)).count, 0U);
 }
 
+TEST_F(WriteBackTest, TheFilesOfAnInterruptedJobAreSyncedAtOnce) {
+  const InodeId other = Copy(kRootInode, "other");
+  const InodeId output = Copy(kRootInode, "output");
+  mount_->OnJobInterrupted(kRootInode, {output});
+  EXPECT_TRUE(Within(kPatience, [&] { return IsOnDisk(output); }));
+  EXPECT_FALSE(IsOnDisk(other));
+}
+
+TEST_F(WriteBackTest, APowerCutAfterOneOfTwoConcurrentSyncsIsNoLoss) {
+  Copy(kRootInode, "a");
+  cluster_.script().Add(
+      {.method = v1::CHUNK_SYNC, .status = {ErrorCode::kIoError, "power was lost"}, .hold = true});
+  std::thread late([this] { EXPECT_TRUE(SyncAll().ok()); });
+  EXPECT_TRUE(cluster_.script().AwaitHeld(1));
+  EXPECT_TRUE(SyncAll().ok());
+  cluster_.script().LetGo();
+  late.join();
+  EXPECT_EQ(mount_->TakeLosses(0, kRootInode).count, 0U);
+}
+
 TEST_F(WriteBackTest, BeyondItsLimitTheMountSyncsTheOldestFilesInsteadOfForgettingThem) {
   MountOptions options = cluster_.Options();
   options.buffers.unsynced_files = 8;

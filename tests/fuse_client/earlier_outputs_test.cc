@@ -42,10 +42,10 @@ TEST_F(EarlierOutputsTest, OnlyListedFilesThatAreLookedUpAndLeftUnchangedCount) 
   EXPECT_EQ(outputs.Describe({}), "1 3 13");
 }
 
-TEST_F(EarlierOutputsTest, ARepeatedJobThatWritesFewerFilesReliesOnAll) {
+TEST_F(EarlierOutputsTest, ARepeatedJobThatWritesHalfAsManyFilesReliesOnAll) {
   EarlierOutputs outputs(files_, 0, {1, /*repeats_work=*/true, "1 3 11 13"});
-  EXPECT_EQ(CountSkipped(outputs, 3), 0U);
-  EXPECT_EQ(CountSkipped(outputs, 2), 2U);
+  EXPECT_EQ(CountSkipped(outputs, 2), 0U);
+  EXPECT_EQ(CountSkipped(outputs, 1), 2U);
 }
 
 TEST_F(EarlierOutputsTest, AnOverlongHistoryStandsForAllFilesOfTheUser) {

@@ -27,7 +27,8 @@ class WriteScopesTest : public ::testing::Test {
   int reads_ = 0;
   WriteScopes scopes_{files_, clock_, [this](uint32_t thread) {
                         ++reads_;
-                        return std::optional(ProcessIds{thread, thread / 10});
+                        return std::optional(ProcessIds{
+                            .process = thread, .parent = thread / 10, .session = thread});
                       }};
 };
 

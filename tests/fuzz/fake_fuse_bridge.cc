@@ -80,6 +80,10 @@ Result<CoveredInodes> FindCoveredInodes(fuse_req_t /*request*/, const Identity& 
 
 void AllowInterrupt(fuse_req_t /*request*/) {}
 
+std::vector<uint32_t> ListChildrenOfInit() {
+  return {};
+}
+
 std::vector<uint32_t> ListContainerClients() {
   return {};
 }

@@ -2,10 +2,9 @@
 
 import contextlib
 import itertools
-import os
 
-from harness import main, wait_until
-from mounts.accepted_writes_test import extra_mount
+from harness import main, run, wait_until
+from mounts.accepted_writes_test import CAIRN, extra_mount
 from recovery.power_cut_test import booted_machine
 from users.job_durability_test import RUNNERS, WRITE, in_new_directory
 from users.shared_host import ADA, BEN, install_for_all, refusal_of, script_as, started_as
@@ -131,17 +130,32 @@ def a_mount_remembers_the_losses_that_no_lock_file_records():
         for job, script in zip(jobs, scripts):
             assert "/out" in job.communicate(timeout=120)[1] and job.returncode == 1, script
             assert "has skipped" in refusal_of(c, ADA, script, point), script
+        assert "has skipped" in refusal_of(c, ADA, scripts[0])
 
 
-def a_holder_that_an_outage_has_ended_leaves_its_history():
-    script = f"cairn lock run lock -- sh -c '[ -e out ] || {{ {WRITE}; echo; cat; }}'"
-    with host_beside_servers() as (c, point, cut_power), started_as(c, ADA, script, point) as job:
-        job.stdout.readline()
-        cut_power(meanwhile=lambda: job.wait(120))
-        assert job.returncode == 11
-        wait_until(lambda: os.listxattr(c.mount / "lock")
-                   and script_as(c, ADA, "cairn sync --list-incomplete .").stdout, 30, "the marks")
-        assert "has skipped" in refusal_of(c, ADA, script)
+def a_retry_after_a_long_outage_waits_until_the_losses_are_known():
+    work = f"sh -c '[ -e out ] || {{ {WRITE}; echo; cat <&9; }}'"
+    scripts = {"lock": f"exec 9<&0; cairn lock run lock -- {work}",
+               "queue": f"exec 9<&0; cairn queue work q --once -- {work}"}
+    with host_beside_servers() as (c, point, cut_power), contextlib.ExitStack() as stack:
+        other = c.root / "other"
+        other.mkdir()
+        run(CAIRN, "mount", "--dir", c.directory, ":/", other, "-o", "hard")
+        stack.callback(run, CAIRN, "umount", "--force", other, check=False)
+        jobs, retries = [], []
+        for name, script in scripts.items():
+            first = in_new_directory(name, f"cairn queue create q --delay 0s >&2; {script}")
+            jobs.append(stack.enter_context(started_as(c, ADA, first, point)))
+            jobs[-1].stdout.readline()
+            retries.append(stack.enter_context(started_as(c, ADA, script, other / name)))
+
+        def await_kills():
+            for job in jobs:
+                assert any("not confirmed" in line for line in job.stderr)
+
+        cut_power(meanwhile=await_kills)
+        for retry in retries:
+            assert "has skipped" in retry.communicate(timeout=120)[1], retry.args
 
 
 if __name__ == "__main__":
@@ -149,4 +163,4 @@ if __name__ == "__main__":
          an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted,
          jobs_and_the_output_of_killed_workers_are_synced,
          a_mount_remembers_the_losses_that_no_lock_file_records,
-         a_holder_that_an_outage_has_ended_leaves_its_history)
+         a_retry_after_a_long_outage_waits_until_the_losses_are_known)

@@ -70,6 +70,8 @@ def a_loss_counts_however_the_file_has_become_output():
         f"mkdir d; (cd d; {WRITE}); cp -al d copy; {pause}; cairn txn --rename d done",
         f"{WRITE}; {pause}; sqlite3 db 'CREATE TABLE t(n)' || exit 2; sync .",
         in_python("", f'subprocess.getoutput("({await_parent}; {WRITE}) &")'),
+        in_python("", f'subprocess.run("({await_parent}; {WRITE}) &", shell=True, '
+                      "capture_output=True, process_group=0)"),
         locked(f"{WRITE}; {pause}; dd if=out of=copy iflag=direct bs=1M; : >out"),
         locked(f"{WRITE}; exec 3<out; {pause}; rm out; dd of=copy iflag=direct bs=1M <&3"),
         # Two renamed shells stand in for Docker's daemon and client.

@@ -1,0 +1,37 @@
+// Keeps the locks of jobs that an outage has ended until their files are synced or marked.
+// Otherwise a retry on another host could run as soon as a leader is back (decision 0062).
+#pragma once
+
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/synchronization/mutex.h"
+#include "client/incomplete_files.h"
+#include "client/write_back.h"
+
+namespace cairn::client {
+
+// Thread-safe.
+class InterruptedJobs {
+ public:
+  InterruptedJobs(const MountParts& mount, WriteBack& write_back, IncompleteFiles& incomplete)
+      : mount_(mount), write_back_(write_back), incomplete_(incomplete) {}
+
+  // The servers may have lost power.
+  void OnNewLeader();
+  // A job has ended without syncing these files. `subject` is the inode of its scope's descriptor.
+  void Add(InodeId subject, const std::vector<InodeId>& files);
+  bool HoldsLockOf(InodeId file);
+  bool HoldsAny();
+
+ private:
+  const MountParts& mount_;
+  WriteBack& write_back_;
+  IncompleteFiles& incomplete_;
+  absl::Mutex mu_;
+  BootTime hold_until_ ABSL_GUARDED_BY(mu_){};
+  absl::flat_hash_set<InodeId> subjects_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_set<InodeId> files_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::client
