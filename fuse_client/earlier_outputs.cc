@@ -50,6 +50,21 @@ void EarlierOutputs::OnLookedUp(const Entry& entry) {
     outputs_[inode] = std::max(outputs_[inode], Use::kReliedOn);
 }
 
+bool EarlierOutputs::IsQueued() const {
+  return repeats_work_ && files_.GetAttributes(job_file_).has_value();
+}
+
+void EarlierOutputs::OnOpenedIncomplete(InodeId file) {
+  const absl::MutexLock lock(&mu_);
+  outputs_[file] = std::max(outputs_[file], Use::kRead);
+}
+
+void EarlierOutputs::OnLostBytesRead() {
+  const bool is_queued = IsQueued();
+  const absl::MutexLock lock(&mu_);
+  has_read_lost_bytes_ = is_queued;
+}
+
 void EarlierOutputs::OnModified(InodeId file) {
   const absl::MutexLock lock(&mu_);
   if (const auto output = outputs_.find(file); output != outputs_.end())
@@ -62,7 +77,7 @@ std::vector<InodeId> EarlierOutputs::Finish(uint64_t files_written) {
   const bool has_skipped_work = repeats_work_ && own_.job == last_.job && last_.files_written > 0 &&
                                 files_written <= last_.files_written / 2;
   own_.files_written = has_skipped_work ? last_.files_written : files_written;
-  if (own_.job == last_.job && !has_skipped_work) has_redone_work_ = true;
+  if (own_.job == last_.job && !has_skipped_work) forgets_count_ = true;
   std::vector<InodeId> inodes;
   for (auto& [inode, use] : outputs_) {
     if (has_skipped_work) use = std::max(use, Use::kReliedOn);
@@ -77,19 +92,35 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
   const std::map<InodeId, Use> outputs = outputs_;
   copying.Release();
   LostFiles skipped;
+  bool is_derived = false;
   for (const auto& [inode, use] : outputs) {
     const Result<Entry> entry = files_.GetAttributes(inode);
     if (!entry && MayRetryUnchanged(entry.error().code())) return Fail(entry.error());
-    if (!entry || entry->attributes.st_nlink == 0 || !entry->is_incomplete) {
+    const bool is_gone = !entry || entry->attributes.st_nlink == 0;
+    if (inode == kRootInode ? use == Use::kReliedOn : is_gone && use == Use::kRead)
+      is_derived = true;
+    if (is_gone || !entry->is_incomplete) {
       const absl::MutexLock lock(&mu_);
       outputs_.erase(inode);
-    } else if (use == Use::kReliedOn && ++skipped.count <= kMaxSkippedPaths) {
+    } else if (use != Use::kNone && ++skipped.count <= kMaxSkippedPaths) {
       const bool is_own = uid_ == 0 || uid_ == entry->attributes.st_uid;
       skipped.paths.push_back(is_own ? files_.DescribePath(inode)
                                      : fmt::format("<inode {}>", inode));
     }
   }
+  if (is_derived) {
+    OnLostBytesRead();
+    return LostFiles{
+        1,
+        {ErrorCode::kIoError,
+         "the job has read an incomplete file, so its outputs may be wrong. Check or remove them"},
+        {"<a removed file>"}};
+  }
   if (skipped.count == 0) return skipped;
+  // An incremental command under a lock may never write as many files again.
+  const bool is_queued = IsQueued();
+  const absl::MutexLock lock(&mu_);
+  forgets_count_ |= !is_queued && own_.job == last_.job;
   skipped.error = Status::Error(
       ErrorCode::kIoError,
       "an earlier run left incomplete files, and this one has skipped them. {}", kIncompleteAdvice);
@@ -100,11 +131,13 @@ std::string EarlierOutputs::Describe(const std::vector<InodeId>& unconfirmed) co
   const absl::MutexLock lock(&mu_);
   std::set<InodeId> inodes(unconfirmed.begin(), unconfirmed.end());
   for (const auto& [inode, use] : outputs_) inodes.insert(inode);
+  if (has_read_lost_bytes_) inodes.insert(kRootInode);
   if (inodes.empty()) return "";
   if (includes_any_ || inodes.size() > kMaxOutputsInHistory) inodes.emplace();
   while (inodes.size() > kMaxOutputsInHistory) inodes.erase(std::prev(inodes.end()));
-  Attempt attempt = unconfirmed.empty() ? last_ : own_;
-  if (unconfirmed.empty() && has_redone_work_) attempt.files_written = 0;
+  const bool is_own = !unconfirmed.empty() || has_read_lost_bytes_;
+  Attempt attempt = is_own ? own_ : last_;
+  if (!is_own && forgets_count_) attempt.files_written = 0;
   std::string text = fmt::format("{} {}", attempt.job, attempt.files_written);
   for (const InodeId inode : inodes) text += fmt::format(" {}", inode.value);
   return text;

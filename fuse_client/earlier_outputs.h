@@ -23,18 +23,22 @@ struct JobDescription {
 };
 
 // A history has the job's id, the number of files that it wrote, and the inodes that it could not
-// confirm. Inode 0 stands for any file of the user. Thread-safe.
+// confirm. Inode 0 stands for any file of the user, and the root for outputs that were computed
+// from lost bytes. Thread-safe.
 class EarlierOutputs {
  public:
   EarlierOutputs(MountedFileSystem& files, uint32_t uid, const JobDescription& job);
 
   bool empty() const;
   bool Contains(InodeId file) const;
-  // These two are for calls by the job's processes.
+  // These three are for calls by the job's processes.
   void OnLookedUp(const Entry& entry);
+  void OnOpenedIncomplete(InodeId file);
   // A log or a database stays marked, but the job that goes on writing it has not skipped it.
   void OnModified(InodeId file);
 
+  // Its outputs may be wrong, although they have no marks. A job of a queue must then be redone.
+  void OnLostBytesRead();
   // To be called when the job has ended. Returns the files that it relies on.
   std::vector<InodeId> Finish(uint64_t files_written);
   // Returns those of them that are incomplete. REQUIRES: they are synced.
@@ -47,8 +51,9 @@ class EarlierOutputs {
     uint64_t job = 0;
     uint64_t files_written = 0;
   };
-  enum class Use { kNone, kReliedOn, kModified };
+  enum class Use { kNone, kReliedOn, kRead, kModified };
 
+  bool IsQueued() const;
   bool IsOlderThanJob(const Entry& entry) const;
 
   MountedFileSystem& files_;
@@ -59,7 +64,8 @@ class EarlierOutputs {
   Attempt last_;
   mutable absl::Mutex mu_;  // Not held while the file system is called.
   Attempt own_ ABSL_GUARDED_BY(mu_);
-  bool has_redone_work_ ABSL_GUARDED_BY(mu_) = false;
+  bool forgets_count_ ABSL_GUARDED_BY(mu_) = false;
+  bool has_read_lost_bytes_ ABSL_GUARDED_BY(mu_) = false;
   std::map<InodeId, Use> outputs_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -27,9 +27,8 @@ void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_
       HandlesOf(request).Add(std::make_shared<Handle>(Handle{std::move(opened.file), is_writable}));
   file->keep_cache = opened.entry.keep_cache ? 1 : 0;
   const fuse_ino_t inode = opened.entry.attributes.st_ino;
-  const bool is_mappable = (file->flags & O_ACCMODE) == O_RDWR;
-  if (is_writable) NoteWritten(request, inode, /*changes_bytes=*/is_mappable);
-  if (!is_mappable) return;
+  if (is_writable) NoteWritten(request, inode, /*changes_bytes=*/false);
+  if ((file->flags & O_ACCMODE) != O_RDWR) return;
   ScopesOf(request).OnOpenedMappable(file->fh, CallingActor(), InodeOf(inode));
 }
 
@@ -83,14 +82,8 @@ void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   Result<MountedFileSystem::Opened> opened =
       files.Open(CallerOf(request), InodeOf(inode), file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
-  if ((file->flags & O_ACCMODE) == O_RDONLY) {
-    const Status checked = ScopesOf(request).CheckRead(CallingActor(), InodeOf(inode),
-                                                       {opened->file, 0, 0}, /*is_writable=*/false);
-    if (!checked.ok()) {
-      files.Release(std::move(opened->file));
-      return ReplyStatus(request, checked);
-    }
-  }
+  if ((file->flags & O_ACCMODE) == O_RDONLY)
+    ScopesOf(request).OnRead(CallingActor(), InodeOf(inode), {opened->file, 0, 0});
   BeforeOpenReply(request, InodeOf(inode));
   MountContext& mount = ContextOfFile(request);
   PutHandle(request, *opened, file);
@@ -112,12 +105,9 @@ void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_
   if (const Status admitted = AdmitPages(request, size, offset, file); !admitted.ok())
     return ReplyStatus(request, admitted);
   const MountedFileSystem::FileRange range{FileOf(file), static_cast<uint64_t>(offset), size};
-  const bool is_writable = HandleOf(file)->is_writable;
   Result<std::vector<Payload>> slices = FileSystemOf(request).Read(range.file, range.offset, size);
   if (!slices.has_value()) return ReplyStatus(request, slices.error());
-  const Status checked =
-      ScopesOf(request).CheckRead(CallingActor(), InodeOf(inode), range, is_writable);
-  if (!checked.ok()) return ReplyStatus(request, checked);
+  ScopesOf(request).OnRead(CallingActor(), InodeOf(inode), range);
   std::vector<iovec> pieces;
   pieces.reserve(slices->size());
   for (const Payload& slice : *slices) {
@@ -132,7 +122,7 @@ void Write(fuse_req_t request, fuse_ino_t inode, const char* data, size_t size, 
   Status status = FileSystemOf(request).Write(fuse_req_ctx(request)->uid, FileOf(file),
                                               static_cast<uint64_t>(offset),
                                               std::as_bytes(std::span(data, size)), flags);
-  if (flags != kOfPage) NoteWritten(request, inode);
+  flags == kOfPage ? ScopesOf(request).OnPageWritten(InodeOf(inode)) : NoteWritten(request, inode);
   if (!status.ok()) return ReplyStatus(request, status);
   fuse_reply_write(request, size);
 }

@@ -26,18 +26,11 @@ void CopyRange(fuse_req_t request, fuse_ino_t origin, off_t source_offset, fuse_
                fuse_ino_t inode, off_t offset, fuse_file_info* file, size_t length, int) {
   const MountedFileSystem::FileRange from{FileOf(source),
                                           static_cast<uint64_t>(source_offset), length};
-  const auto check = [&, is_writable = HandleOf(source)->is_writable] {
-    return ScopesOf(request).CheckRead(CallingActor(), InodeOf(origin), from, is_writable,
-                                       /*is_copy=*/true);
-  };
-  const OpenFilePtr target = FileOf(file);
-  if (const Status checked = check(); !checked.ok()) return ReplyStatus(request, checked);
   const Result<uint64_t> copied = FileSystemOf(request).CopyRange(
-      fuse_req_ctx(request)->uid, from, target, static_cast<uint64_t>(offset));
+      fuse_req_ctx(request)->uid, from, FileOf(file), static_cast<uint64_t>(offset));
+  ScopesOf(request).OnRead(CallingActor(), InodeOf(origin), from, /*is_copy=*/true);
   NoteWritten(request, inode);
   if (!copied.has_value()) return ReplyStatus(request, copied.error());
-  // The copy may have sent further writes of the source.
-  if (const Status checked = check(); !checked.ok()) return ReplyStatus(request, checked);
   fuse_reply_write(request, *copied);
 }
 

@@ -177,46 +177,50 @@ void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
   for (const auto& retry : retries) retry->OnLookedUp(entry);
 }
 
-Status WriteScopes::CheckRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
-                              bool is_writable, bool is_copy) {
-  if (!has_scopes_) return OkStatus();
+void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
+                         bool is_copy) {
+  if (!has_scopes_) return;
   const auto has_file = [file](const auto& scope) {
     return scope.second.files.contains(file) || scope.second.earlier->Contains(file);
   };
   {
     const absl::MutexLock lock(&mu_);
-    if (std::none_of(scopes_.begin(), scopes_.end(), has_file)) return OkStatus();
+    if (std::none_of(scopes_.begin(), scopes_.end(), has_file)) return;
   }
   const std::shared_ptr<const Lineage> lineage = lineages_.Find(reader.thread);
   std::vector<std::pair<uint64_t, uint64_t>> readers;
-  bool is_earlier = false;
+  std::vector<std::shared_ptr<EarlierOutputs>> retries;
   {
     const absl::MutexLock lock(&mu_);
     for (const auto& each : scopes_) {
       const auto& [handle, scope] = each;
       if (scope.is_synced || !has_file(each) || !scope.Includes(*lineage, reader.uid)) continue;
       readers.emplace_back(handle, scope.start.last_earlier_loss);
-      is_earlier |= scope.earlier->Contains(file);
+      if (range.length == 0 && scope.earlier->Contains(file)) retries.push_back(scope.earlier);
     }
   }
-  Status error;
   for (const auto& [handle, last_earlier_loss] : readers) {
-    ASSIGN_OR_RETURN(const LostFiles lost, files_.CheckReadBack(range, is_copy, last_earlier_loss));
-    if (lost.count == 0) continue;
-    error = {ErrorCode::kIoError, lost.error.message()};
+    const Result<LostFiles> lost = files_.CheckReadBack(range, is_copy, last_earlier_loss);
+    if (lost ? lost->count == 0 : lost.error().code() == ErrorCode::kCancelled) continue;
     const absl::MutexLock lock(&mu_);
     if (const auto scope = scopes_.find(handle); scope != scopes_.end())
-      scope->second.of_read = lost;
+      scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
   }
-  if (is_writable) return OkStatus();
-  if (!is_earlier || range.length > 0) return error;
-  ASSIGN_OR_RETURN(const Entry entry, files_.GetAttributes(file));
-  return entry.is_incomplete ? Status(ErrorCode::kIoError, "the file is incomplete") : error;
+  if (retries.empty() || !files_.GetAttributes(file).value_or(Entry()).is_incomplete) return;
+  for (const auto& retry : retries) retry->OnOpenedIncomplete(file);
 }
 
 void WriteScopes::OnOpenedMappable(uint64_t handle, Actor opener, InodeId file) {
   const absl::MutexLock lock(&mu_);
   mappable_[handle] = {opener, file};
+}
+
+void WriteScopes::OnPageWritten(InodeId file) {
+  if (!has_retries_) return;
+  const absl::MutexLock lock(&mu_);
+  for (const auto& [handle, scope] : scopes_) {
+    if (scope.files.contains(file)) scope.earlier->OnModified(file);
+  }
 }
 
 // The next attempt of a job that was killed may keep what this one has written.
@@ -272,6 +276,7 @@ std::optional<WriteScopes::Outcome> WriteScopes::Sync(uint64_t handle, Duration 
   std::ranges::sort(written->inodes);
 
   Result<LostFiles> lost = files_.SyncWritten(*written, timeout);
+  if (of_read.count > 0) earlier->OnLostBytesRead();
   const bool is_confirmed = lost && lost->count == 0;
   if (is_confirmed) lost = of_read.count > 0 ? of_read : earlier->FindSkipped();
   const std::string history =

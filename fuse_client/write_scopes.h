@@ -47,13 +47,14 @@ class WriteScopes {
   void OnLookedUp(Actor caller, const Entry& entry);
   // What a job moves or links is its output too. `look_up` is called only for a job's process.
   void OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_up);
-  // A job must not compute its output from an own file that has lost writes. It fails in the end,
-  // also if it removes that file. A descriptor that only reads gets the error at once.
-  // To be called after a read or copy, and with an empty range after an open.
-  Status CheckRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
-                   bool is_writable, bool is_copy = false);
+  // A job that reads its own lost bytes fails in the end, also if it removes the file. The read
+  // succeeds, or `sort a | uniq >b; mv b a` would destroy the older contents too.
+  // To be called after a read or copy, and with an empty range after an open for reading.
+  void OnRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
+              bool is_copy = false);
   // Mapped pages name no process, so they count for all that may have the mapping.
   void OnOpenedMappable(uint64_t handle, Actor opener, InodeId file);
+  void OnPageWritten(InodeId file);
   void OnReleased(uint64_t handle);
 
  private:

@@ -14,9 +14,9 @@ ALL = ("lock", "queue", "py_lock", "py_queue")
 # Each job, and the runners under which its retry must fail.
 RETRIES = {"rewrites": (f"{WRITE}; {WRITE.replace('>out', '>>log')}", ()),
            "renames": (f"{WRITE}.$$", ()),
-           "verifies": (f"cksum out >/dev/null || {WRITE}", ()),
-           "skips": (f"[ -s out ] || {WRITE}; touch out", ALL),
-           "packs": (f"if [ -e out ]; then gzip out; else {WRITE}; fi", ALL),
+           "verifies": (f"cksum out >/dev/null; {WRITE}", ()),
+           "skips": (f"[ -s out ] || {WRITE}; touch out; : <>out", ALL),
+           "packs": (f"[ -e out.gz ] || if [ -e out ]; then gzip out; else {WRITE}; fi", ALL),
            "marks": (f"[ -e done ] || {{ {WRITE}; : >done; }}", ("lock", "queue", "py_queue"))}
 
 
@@ -54,9 +54,9 @@ def a_retry_on_another_host_fails_only_if_it_skips_what_was_lost():
             place, retry = c.mount / kind / name, f"exec 9</dev/null; {RUNNERS[name]}"
             script_as(c, ADA, "cairn lock run lock -- true; cairn lock run other -- ls -l", place)
             if name in RETRIES[kind][1]:
-                for _ in range(2):
-                    assert "has skipped" in refusal_of(c, ADA, retry, place), place
-                script_as(c, ADA, "rm -f out done", place)
+                for _ in range(2 if "queue" in name or kind == "skips" else 1):
+                    assert "incomplete file" in refusal_of(c, ADA, retry, place), place
+                script_as(c, ADA, "rm -f out* done", place)
             script_as(c, ADA, retry, place)
 
 
@@ -115,7 +115,6 @@ def a_mount_remembers_the_losses_that_no_lock_file_records():
     work = f"[ -e out ] || {{ {WRITE}; echo; cat; }}"
     scripts = [f"cairn lock run ../foreign -- sh -c '{work}'",
                f"cairn lock run lock -- sh -c '{work}; rm lock'",
-               f"cairn lock run lock -- sh -c '{work}; [ -e out.gz ] || gzip out'",
                *(f"""python3 -c 'import cairn, os\nwith cairn.{block}: exit(os.system("{work}"))'"""
                  for block in ('Lock("lock")', 'durable(".")'))]
     with host_beside_servers() as (c, point, cut_power), contextlib.ExitStack() as stack:
@@ -140,7 +139,7 @@ def a_retry_after_a_long_outage_waits_until_the_losses_are_known():
     with host_beside_servers() as (c, point, cut_power), contextlib.ExitStack() as stack:
         other = c.root / "other"
         other.mkdir()
-        run(CAIRN, "mount", "--dir", c.directory, ":/", other, "-o", "hard")
+        run(CAIRN, "mount", "--dir", c.directory, ":/", other, "-o", "timeout=300s")
         stack.callback(run, CAIRN, "umount", "--force", other, check=False)
         jobs, retries = [], []
         for name, script in scripts.items():
@@ -155,7 +154,25 @@ def a_retry_after_a_long_outage_waits_until_the_losses_are_known():
 
         cut_power(meanwhile=await_kills)
         for retry in retries:
-            assert "has skipped" in retry.communicate(timeout=120)[1], retry.args
+            errors = retry.communicate(timeout=120)[1]
+            assert "has skipped" in errors, (retry, errors)
+
+
+def a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones():
+    scripts = ["seq 9000 >old; sync old; cairn lock run lock -- sh -c 'seq 9000 >>old; echo; cat'",
+               "exec 9<&0; cairn queue work q --once -- "
+               f"sh -c '[ -e out.gz ] || {{ {WRITE}; echo; cat <&9; gzip out; }}'"]
+    with host_beside_servers() as (c, point, cut_power), contextlib.ExitStack() as stack:
+        script_as(c, ADA, "cairn queue create q; cairn queue put q x")
+        jobs = [stack.enter_context(started_as(c, ADA, script, point)) for script in scripts]
+        for job in jobs:
+            job.stdout.readline()
+        cut_power()
+        for job in jobs:
+            assert "lost" in job.communicate(timeout=120)[1]
+        for retry in (scripts[1], "cairn lock run lock -- sh -c 'cat old | cat >new; mv new old'"):
+            assert "may be wrong" in refusal_of(c, ADA, retry)
+        script_as(c, ADA, "seq 9000 | cmp - <(head -n 9000 old)")
 
 
 if __name__ == "__main__":
@@ -163,4 +180,5 @@ if __name__ == "__main__":
          an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted,
          jobs_and_the_output_of_killed_workers_are_synced,
          a_mount_remembers_the_losses_that_no_lock_file_records,
-         a_retry_after_a_long_outage_waits_until_the_losses_are_known)
+         a_retry_after_a_long_outage_waits_until_the_losses_are_known,
+         a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones)
