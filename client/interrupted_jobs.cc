@@ -42,8 +42,8 @@ bool InterruptedJobs::HoldsAny() {
   std::vector<InodeId> open = write_back_.ListUnsynced();
   for (const LossLog::PendingMark& mark : mount_.session.losses().ListPendingMarks())
     open.push_back(mark.file);
-  const absl::flat_hash_set<InodeId>& files = files_;
-  std::erase_if(open, [&files](InodeId file) { return !files.contains(file); });
+  std::erase_if(open, [this](InodeId file)
+                          ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !files_.contains(file); });
   if (SystemClock().Now() < hold_until_ && (!open.empty() || incomplete_.has_pending_histories())) {
     write_back_.SyncSoon(open);
     return true;
