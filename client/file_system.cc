@@ -497,7 +497,7 @@ class Mount final : public MountedFileSystem {
   CachedHoleCheck cached_holes_{parts_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, command_timeout_,
-                             [this] { return interrupted_.HoldsAny(); }};
+                             std::bind_front(&InterruptedJobs::HoldsJob, &interrupted_)};
   FileCalls file_calls_{leader_, session_, delegation_, command_timeout_};
 
   ThreadPool unleased_pool_{"client-frozen", 2};  // Opens after a thaw must not delay a renewal.

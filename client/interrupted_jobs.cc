@@ -7,6 +7,7 @@ namespace {
 
 // Storage hosts may boot later than the metaservers, or never.
 constexpr Duration kLongestHoldAfterOutage = std::chrono::minutes(10);
+constexpr Duration kLongestHoldAfterKill = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -16,40 +17,50 @@ void InterruptedJobs::OnNewLeader() {
   hold_until_ = SystemClock().Now() + kLongestHoldAfterOutage;
 }
 
+bool InterruptedJobs::FollowsOutage() {
+  if (!mount_.cache.IsRenewed()) hold_until_ = SystemClock().Now() + kLongestHoldAfterOutage;
+  return SystemClock().Now() < hold_until_;
+}
+
+void InterruptedJobs::ForgetExpired() {
+  if (jobs_.empty() || FollowsOutage()) return;
+  std::erase_if(
+      jobs_, [now = SystemClock().Now()](const auto& job) { return job.second.hold_until < now; });
+}
+
 void InterruptedJobs::Add(InodeId subject, const std::vector<InodeId>& files) {
   if (files.empty()) return;
   write_back_.SyncSoon(files);
-  const bool is_leader_away = !mount_.cache.IsRenewed();
   const absl::MutexLock lock(&mu_);
-  if (is_leader_away) hold_until_ = SystemClock().Now() + kLongestHoldAfterOutage;
-  if (SystemClock().Now() >= hold_until_) return;
-  subjects_.insert(subject);
-  files_.insert(files.begin(), files.end());
+  ForgetExpired();
+  Job& job = jobs_[subject];
+  job.hold_until = SystemClock().Now() + kLongestHoldAfterKill;
+  job.files.insert(files.begin(), files.end());
 }
 
 bool InterruptedJobs::HoldsLockOf(InodeId file) {
-  absl::ReleasableMutexLock lock(&mu_);
-  const bool is_subject = subjects_.contains(file);
-  lock.Release();
-  return is_subject && HoldsAny();
+  const absl::MutexLock lock(&mu_);
+  return jobs_.contains(file) && FollowsOutage() && HasUncheckedFiles(file);
+}
+
+bool InterruptedJobs::HoldsJob(InodeId file, Duration waited) {
+  // A killed worker's descriptors close in any order, and only that of the job leads to Add().
+  if (waited < std::chrono::seconds(1) && mount_.files.Find(file) != nullptr) return true;
+  const absl::MutexLock lock(&mu_);
+  ForgetExpired();
+  return jobs_.contains(file) && HasUncheckedFiles(file);
 }
 
 // A lost file gets its pending mark before it stops being unsynced.
-bool InterruptedJobs::HoldsAny() {
-  const absl::MutexLock lock(&mu_);
-  if (subjects_.empty()) return false;
-  if (!mount_.cache.IsRenewed()) hold_until_ = SystemClock().Now() + kLongestHoldAfterOutage;
-  std::vector<InodeId> open = write_back_.ListUnsynced();
+bool InterruptedJobs::HasUncheckedFiles(InodeId subject) {
+  std::vector<InodeId> unchecked = write_back_.ListUnsynced();
   for (const LossLog::PendingMark& mark : mount_.session.losses().ListPendingMarks())
-    open.push_back(mark.file);
-  std::erase_if(open, [this](InodeId file)
-                          ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !files_.contains(file); });
-  if (SystemClock().Now() < hold_until_ && (!open.empty() || incomplete_.has_pending_histories())) {
-    write_back_.SyncSoon(open);
-    return true;
-  }
-  subjects_.clear();
-  files_.clear();
+    unchecked.push_back(mark.file);
+  const Job& job = jobs_.at(subject);
+  std::erase_if(unchecked, [&job](InodeId file) { return !job.files.contains(file); });
+  write_back_.SyncSoon(unchecked);
+  if (!unchecked.empty() || incomplete_.has_pending_histories()) return true;
+  jobs_.erase(subject);
   return false;
 }
 

@@ -2,6 +2,7 @@
 // Otherwise a retry on another host could run as soon as a leader is back (decision 0062).
 #pragma once
 
+#include <map>
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
@@ -19,19 +20,29 @@ class InterruptedJobs {
 
   // The servers may have lost power.
   void OnNewLeader();
-  // A job has ended without syncing these files. `subject` is the inode of its scope's descriptor.
+  // A job has ended without syncing these files. `subject` is its lock file, or its file in a
+  // queue.
   void Add(InodeId subject, const std::vector<InodeId>& files);
   bool HoldsLockOf(InodeId file);
-  bool HoldsAny();
+  // A job of a queue is also held for some seconds without an outage, as when its worker is killed.
+  bool HoldsJob(InodeId file, Duration waited);
 
  private:
+  struct Job {
+    BootTime hold_until{};
+    absl::flat_hash_set<InodeId> files;
+  };
+
+  bool FollowsOutage() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasUncheckedFiles(InodeId subject) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ForgetExpired() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
   const MountParts& mount_;
   WriteBack& write_back_;
   IncompleteFiles& incomplete_;
   absl::Mutex mu_;
   BootTime hold_until_ ABSL_GUARDED_BY(mu_){};
-  absl::flat_hash_set<InodeId> subjects_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_set<InodeId> files_ ABSL_GUARDED_BY(mu_);
+  std::map<InodeId, Job> jobs_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

@@ -16,7 +16,7 @@ struct JobDescription {
   uint64_t id = 0;  // These two are as in ScopeRequest.
   bool repeats_work = false;
   std::string history{};
-  InodeId subject{};  // The inode of the scope's descriptor.
+  InodeId subject{};  // The lock file, or the job's file in a queue.
   bool adopts_orphans = false;
   // If set, it stores the history of a job that has ended without a finished sync.
   std::function<void(const std::string&)> store_history{};

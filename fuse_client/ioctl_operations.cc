@@ -73,12 +73,15 @@ SyncAnswer MakeAnswer(fuse_req_t request, const SyncResult& result, bool with_pa
   return answer;
 }
 
-void BeginScope(fuse_req_t request, InodeId inode, const fuse_file_info* file, const void* input) {
+void BeginScope(fuse_req_t request, InodeId inode, const fuse_file_info* file, bool is_directory,
+                const void* input) {
   ScopeRequest scope;
   std::memcpy(&scope, input, sizeof(scope));
   scope.history.back() = '\0';
   JobDescription job{scope.job, scope.repeats_work != 0, scope.history.data(), inode,
                      scope.adopts_orphans != 0};
+  // The scope of a Python worker is on a directory.
+  if (is_directory) job.subject = InodeId(scope.job);
   if (scope.stores_history != 0) {
     job.store_history = [&files = FileSystemOf(request), inode,
                          who = IdentifyCommandCaller(request)](const std::string& history) {
@@ -124,7 +127,7 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
     return AnswerLockTokenRequest(request, file);
   }
   if (command == kBeginScopeRequest && input_size == sizeof(ScopeRequest))
-    return BeginScope(request, InodeOf(inode), file, input);
+    return BeginScope(request, InodeOf(inode), file, (flags & FUSE_IOCTL_DIR) != 0, input);
   if (command == kSyncScopeRequest) return SyncScope(request, file);
   if (command != kWriteBackRequest && command != kDurableNamesRequest &&
       command != kResumeRequest) {

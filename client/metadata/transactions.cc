@@ -12,6 +12,7 @@ namespace cairn::client {
 namespace {
 
 constexpr Duration kEndLocksTimeout = std::chrono::seconds(1);
+constexpr Duration kHeldJobRecheck = std::chrono::milliseconds(100);
 // No leader proposes a request that it has had for so long.
 constexpr Duration kLateTransaction = std::chrono::seconds(10);
 
@@ -35,6 +36,7 @@ Result<std::string> Transactions::Run(const Identity& who, const TransactionOrig
   ASSIGN_OR_RETURN(RawReply reply, OnlyGets(request)
                                        ? leader_.Call(v1::FILES_TRANSACT, request, deadline).reply
                                        : Change(request, admit, deadline));
+  NoteTakenJob(request, reply.body);
   return std::move(reply.body);
 }
 
@@ -74,6 +76,17 @@ void Transactions::NoteHoldings(const v1::TransactRequest& request, bool is_unsu
   holdings.is_unsure |= is_unsure;
 }
 
+void Transactions::NoteTakenJob(const v1::TransactRequest& request, const std::string& reply) {
+  const auto take = std::ranges::find(request.steps(), v1::Step::TAKE, &v1::Step::kind);
+  v1::TransactResponse response;
+  if (take == request.steps().end() || !response.ParseFromString(reply)) return;
+  const auto index = static_cast<int>(take - request.steps().begin());
+  const absl::MutexLock lock(&mu_);
+  const auto owner = owners_.find(request.owner());
+  if (owner != owners_.end() && index < response.results_size())
+    owner->second.last_job = InodeId(response.results(index).inode());
+}
+
 void Transactions::EndOwner(uint64_t owner) {
   const absl::MutexLock lock(&mu_);
   const auto ended = owners_.extract(owner);
@@ -84,9 +97,10 @@ void Transactions::EndOwner(uint64_t owner) {
 // The end of the session ends the locks too.
 void Transactions::EndLocks(uint64_t owner, Holdings holdings) {
   if (session_.Current() != holdings.session) return;
-  if (delays_end_())
-    return pool_.RunAfter(std::chrono::seconds(1),
-                          [this, owner, holdings] { EndLocks(owner, holdings); });
+  if (holds_job_(holdings.last_job, holdings.waited)) {
+    holdings.waited += kHeldJobRecheck;
+    return pool_.RunAfter(kHeldJobRecheck, [this, owner, holdings] { EndLocks(owner, holdings); });
+  }
   v1::CloseRequest request;
   request.set_session(holdings.session.value);
   request.set_lock_owner(owner);

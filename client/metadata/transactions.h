@@ -17,14 +17,17 @@ namespace cairn::client {
 // Thread-safe. Its arguments must outlive it, and the pool must stop first.
 class Transactions {
  public:
-  // EndOwner() waits while `delays_end` returns true.
+  // EndOwner() waits while this returns true for the owner's last job, whose descriptor was closed
+  // `waited` ago.
+  using HoldsJob = std::function<bool(InodeId job, Duration waited)>;
+
   Transactions(LeaderChannel& leader, Session& session, ThreadPool& pool, Duration timeout,
-               std::function<bool()> delays_end)
+               HoldsJob holds_job)
       : leader_(leader),
         session_(session),
         pool_(pool),
         timeout_(timeout),
-        delays_end_(std::move(delays_end)) {}
+        holds_job_(std::move(holds_job)) {}
 
   // Takes a serialized request, and returns the response. `admit` may refuse a change, and is asked
   // under each session that it goes to. After any error but kOutcomeUnknown nothing has changed
@@ -37,19 +40,22 @@ class Transactions {
  private:
   struct Holdings {
     SessionId session;
+    InodeId last_job;
+    Duration waited{};
     bool is_unsure = false;  // A request that takes a lock may still be on its way.
   };
 
   Result<RawReply> Change(v1::TransactRequest& request, const std::function<Status()>& admit,
                           Deadline deadline);
   void NoteHoldings(const v1::TransactRequest& request, bool is_unsure);
+  void NoteTakenJob(const v1::TransactRequest& request, const std::string& reply);
   void EndLocks(uint64_t owner, Holdings holdings);
 
   LeaderChannel& leader_;
   Session& session_;
   ThreadPool& pool_;
   const Duration timeout_;
-  const std::function<bool()> delays_end_;
+  const HoldsJob holds_job_;
   absl::Mutex mu_;
   absl::flat_hash_map<uint64_t, Holdings> owners_ ABSL_GUARDED_BY(mu_);
 };
