@@ -11,9 +11,11 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
 #include <set>
 #include <thread>
+#include <utility>
 
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/notification.h"
@@ -27,6 +29,7 @@ using EndCause = CommandEnd::Cause;
 
 constexpr Duration kCleanUpTime = std::chrono::seconds(90);  // The default of systemd.
 constexpr Duration kFiltersStartWithin = std::chrono::milliseconds(20);
+constexpr Duration kConfirmationAfterPause = std::chrono::seconds(4);
 // systemd signals one process after the other.
 constexpr Duration kSignalsArriveWithin = std::chrono::milliseconds(100);
 
@@ -109,7 +112,10 @@ class CommandWatch {
   // Their output is a part of the command's, so cutting it short is a failure.
   EndCause AwaitFilters() {
     std::this_thread::sleep_for(kFiltersStartWithin);
-    KillChildrenExceptFilters(SIGTERM);  // A background `git gc`, say, must remove its lock files.
+    // A background `git gc`, say, must remove its lock files.
+    if (ReapChildren() && !KillChildrenExceptFilters(SIGTERM))
+      ::dprintf(STDERR_FILENO,
+                "cairn: ending the background processes that the command did not wait for\n");
     for (const Deadline end = Deadline::After(std::chrono::seconds(1));
          ReapChildren() && !end.Passed();) {
       if (const std::optional<EndCause> cause = Wait()) return *cause;
@@ -122,9 +128,19 @@ class CommandWatch {
     return EndCause::kExited;
   }
 
+  // Nothing confirms the lock during Ctrl-Z or `docker pause`. The steady clock stands still while
+  // the host is suspended, which ends the session and so must not count as such a pause.
+  void AllowForPause() {
+    const auto now = std::chrono::steady_clock::now();
+    const bool was_paused = now - std::exchange(last_wait_, now) > kConfirmationAfterPause;
+    if (confirmed_.Left() < kConfirmationAfterPause && (was_paused || IsFamilyStopped()))
+      confirmed_ = Deadline::After(kConfirmationAfterPause);
+  }
+
   // Returns a cause if all processes must be killed now.
   std::optional<EndCause> Wait() {
     if (command_.timeout && command_.timeout->Passed()) return EndCause::kTimedOut;
+    AllowForPause();
     if (confirmed_.Passed()) return EndCause::kUnconfirmed;
     // The time of poll(2) stands still while the host is suspended, and that of a deadline runs on.
     const Duration wait = std::min(
@@ -138,7 +154,7 @@ class CommandWatch {
     GuardOrder order;
     if (!ReceivePacket(orders_, order) || order.is_lost) return EndCause::kLockLost;
     if (order.signal == 0) {
-      confirmed_ = order.confirmed;
+      if (order.confirmed.Left() > confirmed_.Left()) confirmed_ = order.confirmed;
     } else if (child_ != 0) {
       is_stopping_ |= IsStopSignal(order.signal);
       ::kill(child_, order.signal);
@@ -151,6 +167,7 @@ class CommandWatch {
   const int orders_;
   const int children_;
   Deadline confirmed_ = command_.confirmed;
+  std::chrono::steady_clock::time_point last_wait_ = std::chrono::steady_clock::now();
   bool is_stopping_ = false;
 };
 

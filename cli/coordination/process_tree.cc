@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <charconv>
 #include <filesystem>
 #include <map>
@@ -34,18 +35,24 @@ std::multimap<pid_t, pid_t> ReadChildrenByParent() {
   return children;
 }
 
-// It walks the whole tree, because a process that hangs in a mount does not pass its children on.
-void KillDescendantsOnce() {
+std::vector<pid_t> ListOwnDescendants() {
+  std::vector<pid_t> descendants;
   std::multimap<pid_t, pid_t> children = ReadChildrenByParent();
   for (std::vector<pid_t> parents{::getpid()}; !parents.empty();) {
     const auto [first, last] = children.equal_range(parents.back());
     parents.pop_back();
     for (auto child = first; child != last; ++child) {
-      ::kill(child->second, SIGKILL);
+      descendants.push_back(child->second);
       parents.push_back(child->second);
     }
     children.erase(first, last);
   }
+  return descendants;
+}
+
+// It walks the whole tree, because a process that hangs in a mount does not pass its children on.
+void KillDescendantsOnce() {
+  for (const pid_t process : ListOwnDescendants()) ::kill(process, SIGKILL);
 }
 
 // `field` is one of the signal masks in proc_pid_status(5).
@@ -60,6 +67,15 @@ bool MaskHasSignal(pid_t process, std::string_view field, int number) {
 }
 
 }  // namespace
+
+bool IsFamilyStopped() {
+  const auto is_stopped = [](pid_t process) {
+    const std::string stat = ReadProcFile(fmt::format("/proc/{}/stat", process));
+    const std::string state = stat.substr(stat.rfind(')') + 1, 2);
+    return state == " T" || state == " Z";
+  };
+  return is_stopped(::getppid()) && std::ranges::all_of(ListOwnDescendants(), is_stopped);
+}
 
 sigset_t ChildSignal() {
   sigset_t set{};

@@ -20,6 +20,9 @@ void EndAllDescendants();
 // a filter, as in `tee >(gzip >out)`, ends by itself. Returns whether there is one.
 bool KillChildrenExceptFilters(int signal);
 
+// Whether the parent and all descendants are stopped, as after Ctrl-Z.
+bool IsFamilyStopped();
+
 // Returns SIGTERM, SIGINT, SIGHUP or SIGQUIT if it is pending for the process, or 0.
 int PendingStopSignal(pid_t process);
 

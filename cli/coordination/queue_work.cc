@@ -1,6 +1,7 @@
 // `cairn queue work` runs a command for each job of a queue (docs/operations/queues.md).
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -24,7 +25,8 @@ namespace cairn {
 namespace {
 
 constexpr int kMaxParallelJobs = 1024;
-constexpr size_t kMaxNumberedNameBytes = 234;  // A dot and 20 digits follow.
+constexpr uint64_t kJobsVisibleToWorker = 4096;  // As in FindJobFor().
+constexpr size_t kMaxNumberedNameBytes = 234;    // A dot and 20 digits follow.
 constexpr uint32_t kIdleWorkerWaitMs = 15'000;
 // Another worker may take the delayed job that this one waits for, and nothing tells of that.
 constexpr uint32_t kLastJobsWaitMs = 1000;
@@ -128,6 +130,12 @@ class QueueWorker {
       }
       RETURN_IF_ERROR(queue);
       if (queue->ready() > 0 && !queue->is_blocked()) return true;
+      if (queue->is_blocked() && options_.until_empty && queue->ready() > kJobsVisibleToWorker) {
+        return Fail(
+            ErrorCode::kAccessDenied,
+            "this user may not take the oldest {} jobs in {}, and later jobs wait behind them",
+            kJobsVisibleToWorker, Printable(options_.path));
+      }
       if (queue->is_blocked() && !std::exchange(has_reported_blocked_, true)) {
         console_.err << fmt::format("cairn: leaving {} that this user may not read or remove\n",
                                     CountText(queue->ready(), "job"));
@@ -200,7 +208,7 @@ class QueueWorker {
                             JobAttempt attempt) {
     const Result<bool> is_done = Acknowledge(job, output);
     if (is_done == true) return attempt;
-    if (!is_done && !IsFaultOfJob(job, is_done.error())) {
+    if (!is_done && !IsFaultOfJob(job, is_done.error()) && !CanNeverFit(output)) {
       return Fail(is_done.error().code(), "job {} cannot be finished: {}", Printable(job.name()),
                   is_done.error().message());
     }
@@ -222,6 +230,15 @@ class QueueWorker {
             code == ErrorCode::kIsDirectory) &&
            (count_links(queue_prefix_) > 1 ||
             (options_.results && count_links(results_prefix_) > 0));
+  }
+
+  // A smaller result may fit once there is space, and until then every job would fail.
+  bool CanNeverFit(const Descriptor& output) const {
+    struct stat result{};
+    struct statvfs space{};
+    return options_.results && ::fstat(output.get(), &result) == 0 &&
+           ::statvfs(options_.results->c_str(), &space) == 0 && space.f_blocks > 0 &&
+           static_cast<uint64_t>(result.st_size) > space.f_blocks * space.f_frsize;
   }
 
   // Returns what the job has lost, or "". An outage costs it no attempt while its time lasts.

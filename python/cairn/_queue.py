@@ -13,9 +13,10 @@ import weakref
 from collections.abc import Iterable, Iterator
 
 from ._durable import WriteScope
+from ._errors import OutcomeUnknown, Unavailable
 from ._job import Job, Worker, load_history
 from ._messages import FILES_GET_QUEUE
-from ._mount import Directory, Path
+from ._mount import PAUSE_AFTER_LOST_WAIT_SECONDS, Directory, Path
 from ._transaction import (MOST_STEPS, Seconds, Transaction, checked, seconds_of, transaction,
                            whole_seconds)
 from ._wire import Message
@@ -82,9 +83,15 @@ class Queue:
         self.close()
 
     def __iter__(self) -> Iterator[Job]:
-        """Yields job after job, for ever."""
-        while job := self.take():
-            yield job
+        """Yields job after job, for ever. It waits through an outage of the cluster."""
+        while True:
+            try:
+                job = self.take()
+            except (Unavailable, OutcomeUnknown, TimeoutError):
+                time.sleep(PAUSE_AFTER_LOST_WAIT_SECONDS)
+                continue
+            if job:
+                yield job
 
     def close(self) -> None:
         """It gives back the jobs of all threads."""

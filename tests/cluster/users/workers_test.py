@@ -121,6 +121,10 @@ def a_job_that_cannot_be_finished_does_not_end_its_worker():
                           "cairn queue put q --name taken x; cairn queue put q --name good x")
         assert "denied" in refusal_of(c, ADA, "cairn queue work q --results set -- cat")
         script_as(c, ADA, "cairn queue work q --results r --until-empty -- cat; test -s r/good")
+        c.cairn("quota", "set", c.mount / "r", "--bytes", "4M")
+        script_as(c, ADA, """cairn queue put q --name huge 9M; cairn queue put q --name small 1
+            cairn queue work q --results r --until-empty -- sh -c 'head -c $(cat) /dev/urandom'
+            test -s r/small""")
 
 
 def a_lock_outlasts_the_switch_of_a_link_to_its_directory():
