@@ -148,7 +148,8 @@ class ChangeWatch {
     if (options_.command && !page.changes().empty()) FollowDirectory();
     std::string lines;
     bool is_any_told = false;
-    for (v1::Change& change : *page.mutable_changes()) {
+    for (int next = 1; next <= page.changes_size(); ++next) {
+      v1::Change& change = *page.mutable_changes(next - 1);
       if (!name_.empty() && change.path() != name_ && change.from() != name_) continue;
       is_any_told = true;
       change.set_path(change.path() == "." ? prefix_ : prefix_ + change.path());
@@ -158,6 +159,9 @@ class ChangeWatch {
         continue;
       }
       RETURN_IF_ERROR(RunForChange(*options_.command, change));
+      // The two arrivals of an exchange share a revision.
+      if (next < page.changes_size() && page.changes(next).revision() == change.revision())
+        continue;
       RETURN_IF_ERROR(Save(page, change.revision()));
     }
     if (!lines.empty() && !(console_.out << lines << std::flush)) {

@@ -15,6 +15,7 @@
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/books/directory_table.h"
 #include "metaserver/books/incomplete_links.h"
+#include "metaserver/layers/file_layers.h"
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
 
@@ -65,7 +66,10 @@ bool IsTemporaryPath(std::string_view path) {
   constexpr std::string_view kSuffixes[] = {".tmp",      ".part",       ".partial",
                                             ".filepart", ".crdownload", "~"};
   return path.starts_with('.') || path.find("/.") != std::string_view::npos ||
-         std::ranges::any_of(kSuffixes, [&](auto suffix) { return path.ends_with(suffix); });
+         std::ranges::any_of(kSuffixes, [&](auto suffix) {
+           return path.ends_with(suffix) ||
+                  path.find(std::string(suffix) + "/") != std::string_view::npos;
+         });
 }
 
 // One reply.
@@ -97,6 +101,7 @@ class FeedPage {
   struct Place {
     std::string prefix;  // It is empty, or ends with a slash.
     bool is_cut = false;
+    bool has_moved = false;  // Only set for arrivals.
   };
 
   bool IsFull() const { return bytes_ >= kMostReplyBytes || steps_ >= kMostReadSteps; }
@@ -141,6 +146,11 @@ class FeedPage {
     return true;
   }
 
+  bool HasMoved(const v1::FeedDirectory& then) {
+    const v1::FeedDirectory* now = present_.Find(InodeId(then.rights().inode()));
+    return now == nullptr || now->parent() != then.parent() || now->name() != then.name();
+  }
+
   std::optional<Place> FindPlace(uint64_t directory) {
     std::vector<const v1::FeedDirectory*> way;
     for (uint64_t at = directory;; at = way.back()->parent()) {
@@ -159,6 +169,8 @@ class FeedPage {
       if (!Allows(**entry, kMayRead | kMayExecute)) return std::nullopt;
       place.is_cut = place.is_cut || place.prefix.size() > kMostToldPathBytes;
       if (entry != way.rbegin() && !place.is_cut) place.prefix.append((*entry)->name()) += '/';
+      if (entry != way.rbegin() && response_.reports_arrivals())
+        place.has_moved |= HasMoved(**entry);
     }
     steps_ += place.prefix.size();
     return place;
@@ -171,24 +183,56 @@ class FeedPage {
     return known->second ? &*known->second : nullptr;
   }
 
-  // A file that has lost the name since could not be read under it.
-  bool IsArrival(const v1::FeedEvent& event, const v1::Change& change) {
-    if (!event.is_complete()) return false;
-    if (change.kind() == v1::CHANGE_REMOVED || IsTemporaryPath(change.path())) return false;
+  // The earlier ACL is not recorded. It can have granted something only if the mask did.
+  bool OpensDirectoryToCaller(const v1::FeedEvent& event) {
+    if (!event.has_earlier_rights() || PlaceOf(event.inode()) == nullptr) return false;
+    v1::Attributes earlier = event.earlier_rights();
+    if ((earlier.mode() & S_IRGRP) != 0)
+      earlier.set_access_acl(then_.at(event.inode())->rights().access_acl());
+    return !CheckAccess(earlier, request_.caller(), kMayRead | kMayExecute).ok();
+  }
+
+  // A file that has lost its path since, or is being rewritten, arrives with a later event.
+  // `is_other` selects the second inode of an exchange. Returns whether there was an arrival.
+  bool TellArrival(const v1::FeedEvent& event, bool is_other, const v1::Time& time,
+                   v1::Change change) {
+    const uint64_t directory = is_other ? event.old_directory() : event.directory();
+    const std::string& name = is_other ? event.old_name() : event.name();
+    const Place* place = PlaceOf(directory);
+    if (place == nullptr || place->has_moved || IsTemporaryPath(place->prefix + name)) return false;
+    SetInode(event, is_other, change);
     steps_ += kStepsPerDirectory;
-    const auto entry = LoadEntry(view_, InodeId(event.directory()), event.name());
-    if (!entry || entry->inode() != event.inode()) return false;
-    const Result<v1::InodeRecord> file = LoadInode(view_, InodeId(event.inode()));
-    return !file || !HasIncomplete(view_, *file);
+    const InodeId inode(change.inode());
+    const auto entry = LoadEntry(view_, InodeId(directory), name);
+    if (!entry || entry->inode() != inode.value) return false;
+    if (const Result<v1::InodeRecord> file = LoadInode(view_, inode)) {
+      if (!IsDirectory(*file) && !IsRegularFile(*file)) return false;
+      const bool may_be_open = is_other || file->attributes().size() != change.size();
+      if (HasIncomplete(view_, *file) || (may_be_open && HasWriter(view_, inode).value_or(false)))
+        return false;
+    }
+    change.set_kind(v1::CHANGE_ARRIVED);
+    change.set_path(place->prefix + name);
+    change.clear_from();
+    Append(std::move(change), time);
+    return true;
   }
 
   void Tell(const v1::FeedEvent& event, const v1::Time& time) {
     v1::Change change;
-    if (!TellOfWatched(event, change) && !TellOfNames(event, change)) return;
-    if (response_.reports_arrivals() && IsArrival(event, change)) {
-      change.set_kind(v1::CHANGE_ARRIVED);
-      change.clear_from();
+    if (TellOfWatched(event, change)) return Append(std::move(change), time);
+    if (!TellOfNames(event, change)) return;
+    bool has_arrived = false;
+    if (response_.reports_arrivals()) {
+      if (event.is_complete() || OpensDirectoryToCaller(event))
+        has_arrived = TellArrival(event, /*is_other=*/false, time, change);
+      if (event.kind() == v1::CHANGE_EXCHANGED)
+        has_arrived |= TellArrival(event, /*is_other=*/true, time, change);
     }
+    if (!has_arrived) Append(std::move(change), time);
+  }
+
+  void Append(v1::Change change, const v1::Time& time) {
     const auto& only = request_.only();
     if (!only.empty() && std::ranges::find(only, change.kind()) == only.end()) return;
     change.set_revision(response_.through());

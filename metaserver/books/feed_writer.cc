@@ -10,6 +10,7 @@
 #include "common/cluster_version.h"
 #include "metaserver/books/name_rows.h"
 #include "metaserver/layers/file_layers.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 namespace {
@@ -63,7 +64,28 @@ void RestartFeed(const v1::Time& time, v1::Books& books) {
 
 void FeedWriter::Follow(const ChangeSet& changes) {
   FollowNames(changes);
-  for (const InodeEvent& event : changes.events) FollowEvent(event);
+  for (const InodeEvent& event : changes.events) {
+    const int events_before = block_.events_size();
+    FollowEvent(event);
+    const InodeSummary* before = SummaryBefore(changes, event.inode);
+    if (before != nullptr && block_.events_size() > events_before) NoteWiderAccess(*before, event);
+  }
+}
+
+// `cp -a` fills a private directory and then opens it, which is when it arrives for other users.
+void FeedWriter::NoteWiderAccess(const InodeSummary& before, const InodeEvent& event) {
+  const InodeSummary& now = event.summary;
+  const bool is_wider =
+      (now.mode & ~before.mode & 0555) != 0 || now.uid != before.uid || now.gid != before.gid;
+  if (!S_ISDIR(now.mode) || !is_wider ||
+      txn_.state().cluster_version() < kSharedHostsClusterVersion ||
+      IsEmptyDirectory(txn_, event.inode).value_or(true))
+    return;
+  v1::FeedEvent& added = *block_.mutable_events()->rbegin();
+  added.mutable_earlier_rights()->set_mode(before.mode);
+  added.mutable_earlier_rights()->set_uid(before.uid);
+  added.mutable_earlier_rights()->set_gid(before.gid);
+  Describe(event.inode, added);
 }
 
 void FeedWriter::FollowNames(const ChangeSet& changes) {

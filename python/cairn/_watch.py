@@ -2,6 +2,7 @@
 
 import dataclasses
 import errno
+import itertools
 import os
 import pathlib
 from collections.abc import Iterable, Iterator
@@ -94,10 +95,12 @@ def _follow(directory: Directory, request: Message, page: Message, cursor: _Curs
     last = page.get("newest", 0)
     with directory:
         while True:
-            for told in page.get("changes", []):
-                yield _change_of(told)
+            # The two arrivals of an exchange share a revision.
+            for revision, changes in itertools.groupby(page.get("changes", []),
+                                                       lambda told: told["revision"]):
+                yield from map(_change_of, changes)
                 if cursor:
-                    cursor.save(page, told["revision"])
+                    cursor.save(page, revision)
             request.update(after=page.get("through", 0), cluster_id=page["cluster_id"])
             if cursor:
                 cursor.save(page, request["after"])

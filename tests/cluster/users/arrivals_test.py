@@ -3,7 +3,7 @@
 from accounting.books_test import changes, newest
 from harness import main
 from mounts.accepted_writes_test import extra_mount
-from users.shared_host import ADA, script_as, shared_host, started_as
+from users.shared_host import ADA, BEN, script_as, shared_host, started_as
 
 WAYS = {"written": "cat $1 >$2", "copied": "cp $1 $2", "moved": "cp $1 away; mv away $2",
         "rsynced": "rsync $1 $2", "cloned": "cairn clone $1 $2", "put": "cairn put $2 <$1",
@@ -54,7 +54,32 @@ def names_below_a_covering_mount_are_not_reported():
         assert "shown" in seen and "secret" not in seen, seen
 
 
+def an_arrival_has_a_path_that_its_watcher_can_use():
+    with shared_host() as c:
+        def arrivals(script):
+            watch = "cairn watch in --cursor cursor --no-follow --only arrived --exec echo"
+            script_as(c, BEN, watch)
+            script_as(c, ADA, f"{script}; cairn sync .")
+            return sorted(script_as(c, BEN, watch).stdout.split())
+
+        script_as(c, ADA, "mkdir in; echo >in/f; echo >in/g; cairn sync .")
+        private = "mkdir -m 700 in/t; touch in/t/f; cairn sync .; chmod 755 in/t"
+        assert arrivals(private) == ["in/t"]
+        assert arrivals("chmod 777 in/t; mkdir -m 700 in/e; chmod 755 in/e") == []
+        assert arrivals("mkdir in/a; touch in/a/f; cairn sync .; mv in/a in/b") == ["in/b"]
+        assert arrivals("mkdir in/c.tmp; touch in/c.tmp/f") == []
+        for pair in ("in/f in/.new", "in/.new in/f", "in/f new", "new in/f"):
+            assert arrivals(f"touch new in/.new; cairn txn --exchange {pair}") == ["in/f"], pair
+        assert arrivals("cairn txn --exchange in/f in/g") == ["in/f", "in/g"]
+        with started_as(c, ADA, "seq 90000 >in/f; cairn sync . >&2; exec 3>in/f; seq 9000 >&3; "
+                                "sync in/f; echo; cat") as writer:
+            writer.stdout.readline()
+            assert not script_as(c, BEN, "cairn watch in --cursor cursor --no-follow "
+                                         "--only arrived").stdout
+
+
 if __name__ == "__main__":
     main(each_way_to_deliver_a_file_is_one_arrival,
          a_lagging_mount_shows_a_file_when_its_event_comes,
-         names_below_a_covering_mount_are_not_reported)
+         names_below_a_covering_mount_are_not_reported,
+         an_arrival_has_a_path_that_its_watcher_can_use)
