@@ -47,7 +47,7 @@ void IncompleteFiles::LearnOwnChange(const v1::EntryResponse& entry) {
   mount_.kernel.OnMarkChanged(inode);
 }
 
-// A mount that may not speak for root speaks for the file's owner.
+// A mount that may not speak for root proves that it wrote the file, or speaks for its owner.
 Status IncompleteFiles::StoreMark(const LossLog::PendingMark& pending, Deadline deadline) {
   if (mount_.session.cluster_version() < kSharedHostsClusterVersion)
     return {ErrorCode::kNotSupported, "marks need cluster version 4"};
@@ -56,9 +56,14 @@ Status IncompleteFiles::StoreMark(const LossLog::PendingMark& pending, Deadline 
   v1::SetAttributesRequest request;
   request.set_inode(pending.file.value);
   *request.mutable_mark_incomplete() = pending.mark;
+  request.mutable_mark_incomplete()->clear_token();
   Status as_root = Change(metadata, {0, 0, {}}, request);
   if (as_root.code() != ErrorCode::kPermission && as_root.code() != ErrorCode::kAccessDenied)
     return as_root;
+  v1::SetAttributesRequest with_token = request;
+  *with_token.mutable_mark_incomplete() = pending.mark;
+  Status as_writer = Change(metadata, {::geteuid(), ::getegid(), {}}, with_token);
+  if (as_writer.ok() || MayRetryUnchanged(as_writer.code())) return as_writer;
   ASSIGN_OR_RETURN(const auto file,
                    metadata.FetchOpenFile(pending.file, mount_.session.Current(), deadline));
   return Change(metadata, {file.attributes().uid(), ::getegid(), {}}, request);

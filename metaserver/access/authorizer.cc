@@ -59,7 +59,7 @@ Result<Principal> Authorizer::Identify(const PeerIdentity& peer, Effect effect,
 }
 
 // A member of release 0.3 would apply the command with the rights of root.
-Status Authorizer::CheckKnowsUnprivilegedRoot() const {
+Status Authorizer::CheckSharedHostsVersion() const {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*state_.View()));
   if (state.cluster_version() >= kSharedHostsClusterVersion) return OkStatus();
   return {ErrorCode::kNotSupported, "this needs cluster version 4: run 'cairn upgrade finalize'"};
@@ -295,8 +295,15 @@ Status Authorizer::Restrict(const Principal& principal, v1::OpenRequest& request
   return OkStatus();
 }
 
-Status Authorizer::Restrict(const Principal& principal, v1::SetAttributesRequest& request) {
-  if (principal.is_local_user()) request.set_by_open_handle(false);
+Status Authorizer::Restrict(const Principal& principal, v1::SetAttributesRequest& request) const {
+  if (principal.is_local_user() || request.has_mark_incomplete()) request.set_by_open_handle(false);
+  const std::string& token = request.mark_incomplete().token();
+  if (token.empty()) return OkStatus();
+  // Before cluster version 4 the mark would be ignored, and the other fields applied.
+  RETURN_IF_ERROR(CheckSharedHostsVersion());
+  if (request.has_size() || !ProvesWriting(token, SessionIn(request), InodeId(request.inode())))
+    return {ErrorCode::kPermission, "the session has not written this file"};
+  request.set_by_open_handle(true);
   return OkStatus();
 }
 

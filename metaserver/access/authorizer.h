@@ -72,7 +72,7 @@ class Authorizer {
 
  private:
   Result<Principal> Identify(const PeerIdentity& peer, Effect effect, SessionId session) const;
-  Status CheckKnowsUnprivilegedRoot() const;
+  Status CheckSharedHostsVersion() const;
   Result<bool> IsSessionOfExport(const v1::Export& rule, SessionId session) const;
   Status CheckScope(const Principal& principal, const RequestScope& scope) const;
   Status CheckScopeOfUser(const Principal& user, const RequestScope& scope) const;
@@ -88,7 +88,7 @@ class Authorizer {
   static Status Restrict(const Principal&, google::protobuf::Message&) { return OkStatus(); }
   static Status Restrict(const Principal& principal, v1::CreateRequest& request);
   static Status Restrict(const Principal& principal, v1::OpenRequest& request);
-  static Status Restrict(const Principal& principal, v1::SetAttributesRequest& request);
+  Status Restrict(const Principal& principal, v1::SetAttributesRequest& request) const;
   static Status Restrict(const Principal& principal, v1::CloneFileRequest& request);
   Status Restrict(const Principal& principal, v1::CommitChangesRequest& request) const;
   Status Restrict(const Principal& principal, v1::CommitWriteRequest& request) const;
@@ -106,7 +106,7 @@ template <typename Request>
 Result<Principal> Authorizer::Authorize(const PeerIdentity& peer, Effect effect, Request& request) {
   ASSIGN_OR_RETURN(Principal principal, Identify(peer, effect, SessionIn(request)));
   if constexpr (requires { request.caller(); }) {
-    if (request.caller().is_unprivileged()) RETURN_IF_ERROR(CheckKnowsUnprivilegedRoot());
+    if (request.caller().is_unprivileged()) RETURN_IF_ERROR(CheckSharedHostsVersion());
   }
   if (!principal.is_confined()) return principal;
   if constexpr (requires { request.clear_session(); }) {

@@ -61,6 +61,8 @@ inline void AddParticulars(const v1::OpenRequest& request, RequestScope& scope) 
 }
 inline void AddParticulars(const v1::SetAttributesRequest& request, RequestScope& scope) {
   if (request.has_size()) scope.vouched_rights = kMayWrite;
+  if (!request.mark_incomplete().token().empty())
+    scope.write_token = request.mark_incomplete().token();
 }
 inline void AddParticulars(const v1::ReadDirectoryRequest&, RequestScope& scope) {
   scope.vouched_rights = kMayRead;

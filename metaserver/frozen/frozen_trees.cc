@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "common/cluster_version.h"
 #include "metaserver/books/name_rows.h"
 #include "namespace/operations/operations.h"
 #include "namespace/snapshot_ids.h"
@@ -99,6 +100,10 @@ void ShowFrozenTop(const ReadView& view, v1::InodeRecord& directory) {
 Status CheckNothingFrozenChanges(const v1::Command& command, const ChangeSet& changes,
                                  const MetadataTransaction& txn) {
   if (txn.state().books().frozen_count() == 0 || !IsChangeByUser(command)) return OkStatus();
+  // The lost write is older than the freeze.
+  if (command.set_attributes().has_mark_incomplete() &&
+      txn.state().cluster_version() >= kSharedHostsClusterVersion)
+    return OkStatus();
   std::set<InodeId> seen;
   for (const InodeChange& change : changes.inodes) {
     RETURN_IF_ERROR(CheckInodeChange(change, changes, txn, seen));

@@ -118,9 +118,9 @@ bool IsRewrittenSince(const v1::LossMark& loss, const v1::InodeRecord& inode) {
 Status SetIncomplete(const v1::Command& command, v1::InodeRecord& inode, MetadataTransaction& txn) {
   const v1::SetAttributesRequest& request = command.set_attributes();
   v1::Attributes& attributes = *inode.mutable_attributes();
-  if (!IsOwner(attributes, request.caller()))
-    RETURN_IF_ERROR(CheckAccess(attributes, request.caller(), kMayWrite));
   const bool marks = request.has_mark_incomplete();
+  if (!IsOwner(attributes, request.caller()) && !(marks && request.by_open_handle()))
+    RETURN_IF_ERROR(CheckAccess(attributes, request.caller(), kMayWrite));
   if (!IsRegularFile(inode) || marks == attributes.is_incomplete() ||
       (marks && IsRewrittenSince(request.mark_incomplete(), inode)))
     return OkStatus();

@@ -98,7 +98,7 @@ cairn.transaction(".").symlink("c", "current").commit()'"""]
 
 def jobs_and_the_output_of_killed_workers_are_synced():
     with host_beside_servers() as (c, point, cut_power):
-        script_as(c, ADA, """cairn queue create q; cairn queue create killed
+        script_as(c, ADA, """cairn queue create q; cairn queue create killed --delay 0s
             cairn queue put killed x; seq 50000 >q/written
             seq 50000 >moved; mv moved q; seq 50000 >linked; ln linked q""", point)
         with started_as(c, ADA, "exec cairn queue work killed -- sh -c 'seq 50000 >out; echo; "
@@ -175,10 +175,20 @@ def a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones():
         script_as(c, ADA, "seq 9000 | cmp - <(head -n 9000 old)")
 
 
+def a_file_that_another_host_has_frozen_is_still_marked():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, f"mkdir set; cd set; {WRITE}", point)
+        script_as(c, ADA, "cairn freeze set --notice 1s")
+        cut_power()
+        assert "lost" in refusal_of(c, ADA, "cairn sync .", point)
+        assert "incomplete" in refusal_of(c, ADA, "cairn txn --symlink set current")
+
+
 if __name__ == "__main__":
     main(a_retry_on_another_host_fails_only_if_it_skips_what_was_lost,
          an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted,
          jobs_and_the_output_of_killed_workers_are_synced,
          a_mount_remembers_the_losses_that_no_lock_file_records,
          a_retry_after_a_long_outage_waits_until_the_losses_are_known,
-         a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones)
+         a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones,
+         a_file_that_another_host_has_frozen_is_still_marked)
