@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdlib>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -102,6 +103,7 @@ class LocalDisk final : public DiskServer {
   bool HandOverToRestore();
   void PauseWithoutDescriptors();
   std::optional<v1::HeartbeatRequest> Vitals();
+  v1::ActivityReport ReportActivity();
   void AddDamage(v1::HeartbeatRequest& vitals);
   void AddGroups(v1::HeartbeatRequest& vitals);
   bool Heard(const v1::HeartbeatResponse& answer);
@@ -371,11 +373,20 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   vitals.set_max_cluster_version(kMaxClusterVersion);
   joiner_->AddStamp(vitals);
   AddGroups(vitals);
-  *vitals.mutable_activity() = activity_.Report();
-  timed_peers_->MoveTimesTo(*vitals.mutable_activity());
+  *vitals.mutable_activity() = ReportActivity();
   if (tester_ != nullptr) tester_->AddTo(vitals);
   vitals.set_hung_ms(static_cast<uint64_t>(HungFor() / std::chrono::milliseconds(1)));
   return vitals;
+}
+
+v1::ActivityReport LocalDisk::ReportActivity() {
+  const DiskQueue::Timings timings = replication_->parts().disk.queue().TakeTimings();
+  activity_.CountLatencies(timings.completed);
+  v1::ActivityReport report = activity_.Report();
+  report.set_waiting_calls(static_cast<uint32_t>(timings.unfinished));
+  report.set_oldest_wait_us(static_cast<uint64_t>(timings.oldest / std::chrono::microseconds(1)));
+  timed_peers_->MoveTimesTo(report);
+  return report;
 }
 
 void LocalDisk::Collect(Scrape& scrape) const {
@@ -385,11 +396,11 @@ void LocalDisk::Collect(Scrape& scrape) const {
   };
   const v1::ActivityCounts activity = activity_.Total();
   CollectServing(id(), path_, HasLease(), scrape);
-  count("cairn_disk_read_bytes_total", "Bytes that the disk has returned to its callers.",
+  count("cairn_disk_read_bytes_total", "Bytes read from the disk by clients and peers.",
         activity.read_bytes());
-  count("cairn_disk_written_bytes_total", "Bytes that the disk has received.",
+  count("cairn_disk_written_bytes_total", "Bytes written to the disk by clients and peers.",
         activity.written_bytes());
-  count("cairn_disk_checksum_errors_total", "Blocks that did not match their checksum.",
+  count("cairn_disk_checksum_errors_total", "Blocks that failed checksum verification.",
         store_->Counters().checksum_errors + damaged_side_files_);
 }
 
@@ -627,8 +638,8 @@ Result<std::unique_ptr<DiskServer>> OpenLocalDisk(const std::string& directory,
 }  // namespace
 
 void CollectServing(ServerId disk, const std::string& directory, bool serving, Scrape& scrape) {
-  scrape.AddGauge("cairn_disk_serving", "1 if the disk has a lease.", serving ? 1 : 0,
-                  LabelsOfDisk(disk, directory));
+  scrape.AddGauge("cairn_disk_serving", "1 if the disk holds a lease and serves requests.",
+                  serving ? 1 : 0, LabelsOfDisk(disk, directory));
 }
 
 Result<std::unique_ptr<DiskServer>> DiskServer::Open(const std::string& directory,

@@ -19,6 +19,17 @@ void AddRates(const v1::ActivityCounts& counts, uint32_t interval_ms, v1::Activi
                                      per_second(counts.written_bytes()));
 }
 
+std::optional<v1::CallLatency> LatencyOf(const v1::ActivityReport& report) {
+  if (!report.has_timed_calls()) return std::nullopt;
+  v1::CallLatency latency;
+  latency.set_calls(report.timed_calls());
+  latency.set_mean_us(report.mean_latency_us());
+  latency.set_p99_us(report.p99_latency_us());
+  latency.set_waiting_calls(report.waiting_calls());
+  latency.set_oldest_wait_us(report.oldest_wait_us());
+  return latency;
+}
+
 void ActivityCounter::Counts::Add(uint64_t read, uint64_t written) {
   ++operations;
   read_bytes += read;
@@ -43,11 +54,28 @@ void ActivityCounter::Count(InodeId inode, uint64_t read_bytes, uint64_t written
   }
 }
 
+void ActivityCounter::CountLatency(Duration latency) {
+  absl::MutexLock lock(&mu_);
+  latencies_.Add(latency);
+}
+
+void ActivityCounter::CountLatencies(const LatencyHistogram& latencies) {
+  absl::MutexLock lock(&mu_);
+  latencies_.Merge(latencies);
+}
+
 void ActivityCounter::EndInterval(BootTime now) {
   last_.Clear();
   last_.set_interval_ms(static_cast<uint32_t>((now - began_) / std::chrono::milliseconds(1)));
   *last_.mutable_recent() = std::exchange(recent_, {}).ToProto();
   began_ = now;
+  if (const uint64_t calls = latencies_.count(); calls > 0) {
+    constexpr std::chrono::microseconds kUnit(1);
+    last_.set_timed_calls(calls);
+    last_.set_mean_latency_us(static_cast<uint64_t>(latencies_.total() / kUnit) / calls);
+    last_.set_p99_latency_us(static_cast<uint64_t>(latencies_.Percentile(0.99) / kUnit));
+    latencies_ = {};
+  }
 
   std::vector<std::pair<InodeId, Counts>> inodes(by_inode_.begin(), by_inode_.end());
   by_inode_.clear();
@@ -74,6 +102,7 @@ v1::ActivityReport ActivityCounter::Report() {
   if (now - began_ >= kShortestInterval) EndInterval(now);
   v1::ActivityReport report = last_;
   *report.mutable_total() = total_.ToProto();
+  if (!report.has_timed_calls()) report.set_timed_calls(0);
   report.set_version(CAIRN_VERSION);
   return report;
 }

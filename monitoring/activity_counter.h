@@ -1,8 +1,9 @@
-// Counts the operations and bytes of a mount or a disk, for its reports to the leader.
+// Counts the operations, bytes and latency of a mount or a disk, for its reports to the leader.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
@@ -10,6 +11,7 @@
 #include "cairn/v1/monitoring.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "monitoring/latency_histogram.h"
 
 namespace cairn {
 
@@ -18,6 +20,9 @@ inline constexpr int kMaxReportedInodes = 512;
 
 // Adds the rates of `counts`, which were counted during `interval_ms`, to `rates`.
 void AddRates(const v1::ActivityCounts& counts, uint32_t interval_ms, v1::ActivityRates& rates);
+
+// Returns nothing for a report from a release before 0.4.
+std::optional<v1::CallLatency> LatencyOf(const v1::ActivityReport& report);
 
 // Thread-safe.
 class ActivityCounter {
@@ -28,8 +33,11 @@ class ActivityCounter {
 
   // Counts one operation. `inode` may be 0.
   void Count(InodeId inode, uint64_t read_bytes, uint64_t written_bytes);
+  // Records the latency of completed operations, independently of Count().
+  void CountLatency(Duration latency);
+  void CountLatencies(const LatencyHistogram& latencies);
   // Ends the current interval and reports it. If that would be shorter than kShortestInterval, it
-  // reports the one before again.
+  // reports the one before again. The caller sets waiting_calls and oldest_wait_us.
   v1::ActivityReport Report();
   // Returns the counts since the start.
   v1::ActivityCounts Total() const;
@@ -53,6 +61,7 @@ class ActivityCounter {
   Counts total_ ABSL_GUARDED_BY(mu_);
   BootTime began_ ABSL_GUARDED_BY(mu_);
   Counts recent_ ABSL_GUARDED_BY(mu_);
+  LatencyHistogram latencies_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, Counts> by_inode_ ABSL_GUARDED_BY(mu_);
   v1::ActivityReport last_ ABSL_GUARDED_BY(mu_);
 };

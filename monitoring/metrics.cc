@@ -53,11 +53,11 @@ OperationMetrics::OperationMetrics(const std::string& prefix, const std::string&
     : state_(std::make_unique<State>()) {
   state_->durations = &prometheus::BuildHistogram()
                            .Name(prefix + "_duration_seconds")
-                           .Help("How long " + subject + " took.")
+                           .Help("Latency of " + subject + ".")
                            .Register(state_->registry);
   state_->errors = &prometheus::BuildCounter()
                         .Name(prefix + "_errors_total")
-                        .Help("How many " + subject + " were answered with an error.")
+                        .Help("Number of " + subject + " that returned an error.")
                         .Register(state_->registry);
   state_->label = std::move(label);
   state_->series = std::vector<State::Series>(names.size());
@@ -95,10 +95,10 @@ struct Scrape::State {
 };
 
 Scrape::Scrape() : state_(std::make_unique<State>()) {
-  AddGauge("cairn_build_info", "Always 1; the label has the version.", 1,
+  AddGauge("cairn_build_info", "Always 1; the version is in the label.", 1,
            {{"version", CAIRN_VERSION}});
-  AddCounter("process_cpu_seconds_total", "CPU time that the process has used.", CpuSeconds());
-  AddGauge("process_resident_memory_bytes", "Memory that the process holds.", ResidentBytes());
+  AddCounter("process_cpu_seconds_total", "Total user and system CPU time.", CpuSeconds());
+  AddGauge("process_resident_memory_bytes", "Resident memory size.", ResidentBytes());
 }
 
 Scrape::~Scrape() = default;

@@ -50,6 +50,7 @@ RatesByDirectory BusiestDirectories(const ReadView& view, const MountReports& re
 void FillMount(const v1::ActivityReport& report, v1::MountActivity& mount) {
   mount.set_version(report.version());
   AddRates(report.recent(), report.interval_ms(), *mount.mutable_rates());
+  if (const auto latency = LatencyOf(report)) *mount.mutable_latency() = *latency;
   mount.set_operations(report.total().operations());
   mount.set_read_bytes(report.total().read_bytes());
   mount.set_written_bytes(report.total().written_bytes());
@@ -86,6 +87,7 @@ v1::GetActivityResponse ListActivity(const v1::GetStatusResponse& status,
     if (!server.up() || health == servers.end()) continue;
     const v1::ActivityReport& report = health->second.counters.activity;
     AddRates(report.recent(), report.interval_ms(), rates);
+    if (const auto latency = LatencyOf(report)) *disk.mutable_latency() = *latency;
   }
   return activity;
 }

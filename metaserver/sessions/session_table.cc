@@ -366,7 +366,16 @@ std::map<SessionId, v1::ActivityReport> SessionTable::Activity(bool with_inodes)
     v1::ActivityReport& copy = all[session];
     copy.set_version(report->version());
     *copy.mutable_total() = report->total();
-    if (clock_.Now() - heard >= kActivityLife) continue;
+    const Duration age = clock_.Now() - heard;
+    // A mount that stops reporting while calls are in progress must not look idle.
+    const bool is_stale = age >= kActivityLife;
+    const auto silent_us = static_cast<uint64_t>(is_stale ? age / std::chrono::microseconds(1) : 0);
+    copy.set_waiting_calls(report->waiting_calls());
+    if (report->waiting_calls() > 0) copy.set_oldest_wait_us(report->oldest_wait_us() + silent_us);
+    if (report->has_timed_calls()) copy.set_timed_calls(is_stale ? 0 : report->timed_calls());
+    if (is_stale) continue;
+    copy.set_mean_latency_us(report->mean_latency_us());
+    copy.set_p99_latency_us(report->p99_latency_us());
     copy.set_interval_ms(report->interval_ms());
     *copy.mutable_recent() = report->recent();
     if (with_inodes) *copy.mutable_inodes() = report->inodes();

@@ -52,5 +52,15 @@ TEST_F(ActivityCounterTest, OfManyInodesTheBusiestAreNamedAndAllAreCounted) {
                           [](const auto& each) { return each.inode() == 1234; }));
 }
 
+TEST_F(ActivityCounterTest, LatencyCoversOneInterval) {
+  EXPECT_TRUE(LatencyOf(counter_.Report()).has_value());
+  counter_.CountLatency(std::chrono::milliseconds(1));
+  counter_.CountLatency(std::chrono::milliseconds(9));
+  const v1::ActivityReport report = ReportAfter(std::chrono::seconds(1));
+  EXPECT_EQ(report.mean_latency_us(), 5000u);
+  EXPECT_EQ(report.p99_latency_us(), 9000u);
+  EXPECT_EQ(ReportAfter(std::chrono::seconds(1)).timed_calls(), 0u);
+}
+
 }  // namespace
 }  // namespace cairn

@@ -25,13 +25,14 @@ void DiskQueue::SubmitFromTask(DiskWork kind, Task task) {
 }
 
 void DiskQueue::Add(DiskWork kind, Task task, bool wakes_thread) {
-  const BootTime due = clock_.Now() + (kind == DiskWork::kRead ? kReadHandicap : Duration::zero());
+  const BootTime now = clock_.Now();
+  const BootTime due = now + (kind == DiskWork::kRead ? kReadHandicap : Duration::zero());
   absl::ReleasableMutexLock lock(&mu_);
   if (stopped_) {
     lock.Release();
     return task();
   }
-  lanes_[static_cast<size_t>(kind)].waiting.push_back({kind, due, std::move(task)});
+  lanes_[static_cast<size_t>(kind)].waiting.push_back({kind, now, due, std::move(task)});
   if (wakes_thread) StartJobs();
 }
 
@@ -59,6 +60,7 @@ void DiskQueue::StartJobs() {
       idle_.push_back(&worker);
     }
     idle_.back()->running_due = job->due;
+    idle_.back()->submitted = job->submitted;
     idle_.back()->job = std::move(job);
     idle_.pop_back();
   }
@@ -86,6 +88,7 @@ void DiskQueue::EndJob(Worker& worker, DiskWork kind) {
   absl::MutexLock lock(&mu_);
   if (now - worker.running_due.value_or(now) >= kOverloadLatency)
     overloaded_until_ = now + kOverloadMemory;
+  completed_.Add(now - worker.submitted);
   worker.running_due.reset();
   --lanes_[static_cast<size_t>(kind)].running;
   --running_;
@@ -102,6 +105,21 @@ bool DiskQueue::IsOverloaded() const {
              [now](const Worker& worker) {
                return now - worker.running_due.value_or(now) >= kOverloadLatency;
              });
+}
+
+DiskQueue::Timings DiskQueue::TakeTimings() {
+  const BootTime now = clock_.Now();
+  absl::MutexLock lock(&mu_);
+  BootTime oldest = now;
+  auto unfinished = static_cast<size_t>(running_);
+  for (const Worker& worker : workers_) {
+    if (worker.running_due) oldest = std::min(oldest, worker.submitted);
+  }
+  for (const Lane& lane : lanes_) {
+    unfinished += lane.waiting.size();
+    if (!lane.waiting.empty()) oldest = std::min(oldest, lane.waiting.front().submitted);
+  }
+  return {std::exchange(completed_, {}), unfinished, now - oldest};
 }
 
 bool DiskQueue::AwaitIdle(Deadline deadline) {

@@ -12,6 +12,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/clock.h"
 #include "common/thread.h"
+#include "monitoring/latency_histogram.h"
 
 namespace cairn {
 
@@ -23,6 +24,13 @@ enum class DiskWork { kWrite, kSync, kRead };
 class DiskQueue {
  public:
   using Task = std::function<void()>;
+
+  // All times count from the submission of a task.
+  struct Timings {
+    LatencyHistogram completed;
+    size_t unfinished = 0;  // Queued or running tasks.
+    Duration oldest{0};     // The age of the oldest of them.
+  };
 
   static constexpr int kMinDepth = 16;
   static constexpr Duration kReadHandicap = std::chrono::milliseconds(50);
@@ -41,6 +49,8 @@ class DiskQueue {
 
   // Returns whether a task has taken a second or more since its submission, now or recently.
   bool IsOverloaded() const;
+  // Reports each completed task only once.
+  Timings TakeTimings();
 
   // Waits until no task runs. Returns false if the deadline passes first.
   bool AwaitIdle(Deadline deadline);
@@ -54,12 +64,14 @@ class DiskQueue {
  private:
   struct Job {
     DiskWork kind;
+    BootTime submitted;
     BootTime due;
     Task task;
   };
   struct Worker {
     std::optional<Job> job;
     std::optional<BootTime> running_due;  // Of the job that it is working on.
+    BootTime submitted;                   // Of the same job.
     Thread thread;
   };
   struct Lane {
@@ -82,6 +94,7 @@ class DiskQueue {
   std::array<Lane, 3> lanes_ ABSL_GUARDED_BY(mu_);  // by DiskWork
   int running_ ABSL_GUARDED_BY(mu_) = 0;
   BootTime overloaded_until_ ABSL_GUARDED_BY(mu_);
+  LatencyHistogram completed_ ABSL_GUARDED_BY(mu_);
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
   std::list<Worker> workers_ ABSL_GUARDED_BY(mu_);
   std::vector<Worker*> idle_ ABSL_GUARDED_BY(mu_);  // The last has the warmest caches.

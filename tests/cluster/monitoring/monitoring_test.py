@@ -139,6 +139,14 @@ def top_names_the_busy_mount_directory_and_disks():
                                for table in ("mounts", "directories", "disks")]
                     return writing == [[str(made.mounts[1])], ["/a/busy"], [1, 2, 3]]
                 wait_until(shows_it, 60, "top to show the writer")
+
+                def shows_latency():
+                    top = json.loads(made.cairn("top", "--once", "--json").stdout)
+                    return all(any(int(row.get("latency", {}).get("p99_us", 0)) for row in rows)
+                               for rows in (top["mounts"], top["disks"]))
+                wait_until(shows_latency, 60, "top to show latency")
+                words = " ".join(made.cairn("top", "--once").stdout.split())
+                assert words.count("WRITTEN/S MEAN P99 WAITING OLDEST") == 2, words
             finally:
                 writer.kill()
         wait_until(lambda: made.cairn("top", "--once").stdout.startswith("0 operations/s"), 30,

@@ -48,5 +48,18 @@ TEST(ActivityTest, ADiskThatIsDownDoesNothingWhateverItSaidLast) {
   EXPECT_EQ(activity.disks(1).rates().operations_per_second(), 0);
 }
 
+TEST(ActivityTest, AHungMountShowsItsCallsAndAnOlderReleaseHasNoLatency) {
+  v1::GetStatusResponse status;
+  status.add_sessions()->set_session(1);
+  status.add_sessions()->set_session(2);
+  MountReports reports;
+  reports[SessionId(1)].set_timed_calls(0);
+  reports[SessionId(1)].set_waiting_calls(3);
+  CountOn(InodeId(), 10, reports[SessionId(2)]);
+  const v1::GetActivityResponse activity = ListActivity(status, reports, {});
+  EXPECT_EQ(activity.mounts(0).latency().waiting_calls(), 3u);
+  EXPECT_FALSE(activity.mounts(1).has_latency());
+}
+
 }  // namespace
 }  // namespace cairn::testing

@@ -198,5 +198,20 @@ TEST_F(LateMemberTest, IsReportedIfItsDiskFinishesNone) {
   EXPECT_FALSE(cluster_.replication(kA).parts().peer_health.WasBusy(kB));
 }
 
+TEST_F(DiskQueueTest, TimingsIncludeQueueTimeAndUnfinishedTasks) {
+  Occupy(DiskWork::kSync, 0);
+  Note(DiskWork::kSync, 's');
+  clock_.Advance(std::chrono::seconds(2));
+  const DiskQueue::Timings hung = queue_.TakeTimings();
+  EXPECT_EQ(hung.unfinished, 2u);
+  EXPECT_EQ(hung.oldest, std::chrono::seconds(2));
+  Release(0);
+  ASSERT_TRUE(queue_.AwaitIdle(Deadline::After(std::chrono::seconds(10))));
+  const DiskQueue::Timings idle = queue_.TakeTimings();
+  EXPECT_EQ(idle.completed.total(), std::chrono::seconds(4));
+  EXPECT_EQ(idle.oldest, Duration::zero());
+  EXPECT_EQ(queue_.TakeTimings().completed.count(), 0u);
+}
+
 }  // namespace
 }  // namespace cairn
