@@ -3,8 +3,8 @@ import {copyFile, readFile} from 'node:fs/promises';
 import {build} from 'esbuild';
 
 const out = process.argv[2];
-const licenses = await Promise.all(['lit-html', 'uplot'].map(
-    async (name) => `${name}:\n${await readFile(`node_modules/${name}/LICENSE`, 'utf8')}`));
+const licenses = await Promise.all(['lit-html/LICENSE', 'marked/LICENSE.md', 'uplot/LICENSE'].map(
+    async (name) => `${name}:\n${await readFile(`node_modules/${name}`, 'utf8')}`));
 
 await build({
   entryPoints: {app: 'src/main.ts', style: 'src/style.css'},

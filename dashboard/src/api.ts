@@ -13,6 +13,20 @@ export interface Rates {
   written_bytes_per_second: number;
 }
 
+export interface Latency {
+  calls: Int64;
+  mean_us: Int64;
+  p99_us: Int64;
+  waiting_calls: number;
+  oldest_wait_us: Int64;
+}
+
+export interface DiskActivity {
+  disk: number;
+  rates: Rates;
+  latency?: Latency;
+}
+
 export interface Disk {
   server: number;
   chunkserver: number;
@@ -86,6 +100,7 @@ export interface MountActivity {
   session: Int64;
   version: string;
   rates: Rates;
+  latency?: Latency;
   operations: Int64;
   read_bytes: Int64;
   written_bytes: Int64;
@@ -191,7 +206,7 @@ export interface Overview {
 }
 
 export interface LedOverview extends Overview {
-  activity: {total: Rates, mounts: MountActivity[], disks: {disk: number, rates: Rates}[]};
+  activity: {total: Rates, mounts: MountActivity[], disks: DiskActivity[]};
 }
 
 export interface Sample {

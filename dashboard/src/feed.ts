@@ -3,6 +3,9 @@ import type {ClusterEvent, History, LedOverview, Overview, Sample} from './api';
 
 const TIMEOUT_MS = 3000;
 const STALE_AFTER_MS = 3000;
+/** Without a response for this long, the state of the cluster counts as unknown. */
+export const UNKNOWN_AFTER_SECONDS = 10;
+const TOLERATED_FAILED_POLLS = 2;
 // These are the numbers that a metaserver keeps.
 const SECONDS_KEPT = 15 * 60;
 const MINUTES_KEPT = 24 * 60;
@@ -18,15 +21,16 @@ function appended(ring: Sample[], newer: Sample[], kept: number): Sample[] {
 }
 
 export class Feed {
-  /** The latest answer of any metaserver. It is unset while none answers. */
+  /** The latest answer of any metaserver. It is unset after several failed polls in a row. */
   latest?: Overview;
   /** The latest answer that came from a leader. */
   led?: LedOverview;
   history: History = {seconds: [], minutes: []};
   events: ClusterEvent[] = [];
   /** Why `latest` is unset. */
-  failure = 'Waiting for an answer.';
+  failure = 'Waiting for a response.';
 
+  private failedPolls = 0;
   private ledAt = Date.now();
   /** The origins of the metaservers. The one to ask next comes first. */
   private origins = [location.origin];
@@ -45,11 +49,12 @@ export class Feed {
         answer = await this.get<Overview>('overview');
         if (answer.led) break;
       } catch (error) {
-        this.failure = error instanceof ServerError ? error.message : 'No metaserver answers.';
+        this.failure = error instanceof ServerError ? error.message : 'No metaserver is reachable.';
       }
       this.origins = [...this.origins.slice(1), ...this.origins.slice(0, 1)];
     }
-    this.latest = answer;
+    this.failedPolls = answer ? 0 : this.failedPolls + 1;
+    if (answer || this.failedPolls > TOLERATED_FAILED_POLLS) this.latest = answer;
     if (answer?.led) this.takeLed(answer as LedOverview);
   }
 
@@ -67,6 +72,10 @@ export class Feed {
     };
   }
 
+  async fetchManual(page: string): Promise<string> {
+    return (await this.request(`manual/${page}`)).text();
+  }
+
   private takeLed(overview: LedOverview): void {
     if (overview.status.cluster_id !== this.led?.status.cluster_id) {
       this.events = [];
@@ -81,12 +90,16 @@ export class Feed {
     this.origins = [...new Set([...this.origins, ...others])];
   }
 
-  /** Throws a ServerError if the server answers with an error. */
   private async get<Answer>(path: string): Promise<Answer> {
+    return await (await this.request(`api/v1/${path}`)).json() as Answer;
+  }
+
+  /** Throws a ServerError if the server answers with an error. */
+  private async request(path: string): Promise<Response> {
     // A relative address also works below a proxy's path.
     const base = this.origins[0] === location.origin ? '' : `${this.origins[0]}/`;
-    const response = await fetch(`${base}api/v1/${path}`, {signal: AbortSignal.timeout(TIMEOUT_MS)});
+    const response = await fetch(`${base}${path}`, {signal: AbortSignal.timeout(TIMEOUT_MS)});
     if (!response.ok) throw new ServerError(await response.text());
-    return await response.json() as Answer;
+    return response;
   }
 }

@@ -7,6 +7,7 @@ import {duration} from './format';
 import {copiesPage} from './pages/copies';
 import {eventsPage} from './pages/events';
 import {healthPanel, verdict} from './pages/health';
+import {loadManual, manualPage} from './pages/manual';
 import {metaserversPage} from './pages/metaservers';
 import {mountsPage} from './pages/mounts';
 import {overviewPage} from './pages/overview';
@@ -21,7 +22,7 @@ const feed = new Feed();
 function withLeader(page: (led: LedOverview) => unknown): () => unknown {
   return () => feed.led ?
       html`<div class=${feed.staleSeconds() > 0 ? 'stale' : ''}>${page(feed.led)}</div>` :
-      html`<p class="quiet">Only a leader knows this, and none has answered yet.</p>`;
+      html`<p class="quiet">Waiting for data from the metaserver leader.</p>`;
 }
 
 const overview = withLeader((led) => overviewPage(led, feed));
@@ -29,25 +30,28 @@ const PAGES: Record<string, () => unknown> = {
   Overview: () => html`${healthPanel(feed)}${overview()}`,
   Copies: withLeader(copiesPage),
   Topology: withLeader((led) => topologyPage(led, feed.events)),
-  Room: withLeader(roomPage),
+  Usage: withLeader(roomPage),
   Queues: withLeader(queuesPage),
   Metaservers: () => metaserversPage(feed.latest ?? feed.led),
   Mounts: withLeader(mountsPage),
   Events: () => eventsPage(feed.events),
+  Manual: manualPage,
 };
 
 function currentPage(): string {
-  return Object.keys(PAGES).find((name) => `#${name.toLowerCase()}` === location.hash) ?? 'Overview';
+  // Usage was called Room before release 0.4.
+  const hash = location.hash === '#room' ? '#usage' : location.hash.split('/')[0];
+  return Object.keys(PAGES).find((name) => `#${name.toLowerCase()}` === hash) ?? 'Overview';
 }
 
 function staleNotice() {
   const age = feed.staleSeconds();
   if (age === 0) return nothing;
-  const answer = feed.latest?.led ? 'Waiting for an answer.' : 'No metaserver leads.';
+  const answer = feed.latest?.led ? 'Waiting for a response.' : 'The metaservers have no leader.';
   const why = feed.latest ? answer : feed.failure;
   return html`
     <p id="stale">
-      ${badge('error', why)} ${feed.led ? `The figures below are ${duration(age)} old.` : ''}
+      ${badge(feed.latest?.led ? 'warning' : 'error', why)} ${feed.led ? `The figures below are ${duration(age)} old.` : ''}
     </p>`;
 }
 
@@ -66,7 +70,7 @@ function draw(): void {
       </nav>
       <p id="verdict" role="status">${badge(tone, word)}</p>
     </header>
-    <main>${staleNotice()}${PAGES[page]?.()}</main>
+    <main>${page === 'Manual' ? nothing : staleNotice()}${PAGES[page]?.()}</main>
     <footer>${status ? `Cluster ${status.cluster_id} · version ${status.version}` : ''}</footer>`,
     document.body);
 }
@@ -89,10 +93,12 @@ async function pollForever(): Promise<never> {
   }
 }
 
+addEventListener('hashchange', () => void loadManual(feed));
 addEventListener('hashchange', draw);
 addEventListener('redraw', draw);
 // A hidden tab asks nothing, so its title must not go on saying that all is well.
 document.addEventListener('visibilitychange', draw);
 // The age must go on growing while a request hangs.
 setInterval(() => feed.staleSeconds() > 0 && !document.hidden && draw(), POLL_EVERY_MS);
+void loadManual(feed);
 void pollForever();

@@ -26,6 +26,8 @@ const commands = {
   // From now on the page gets this text instead of the metaserver's overview.
   replaceOverview: async (body) => void await page.route(
       '**/api/v1/overview', (route) => route.fulfill({body, contentType: 'application/json'})),
+  // The next requests for the overview get no response.
+  stallOverview: async (times) => void await page.route('**/api/v1/overview', () => {}, {times}),
   errors: () => errors,
   origins: () => [...origins],
 };

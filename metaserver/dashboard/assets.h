@@ -1,4 +1,4 @@
-// The built page. cmake/EmbedFiles.cmake makes the definition from dashboard/dist.
+// The built page and the manual, which cmake/EmbedFiles.cmake embeds from dashboard/dist and docs.
 #pragma once
 
 #include <map>

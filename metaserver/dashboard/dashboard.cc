@@ -34,7 +34,7 @@ Result<int64_t> AfterOf(const HttpRequest& request) {
   if (text == request.query.end() || (absl::SimpleAtoi(text->second, &after) && after >= 0)) {
     return after;
   }
-  return Fail(ErrorCode::kInvalidArgument, "'after' must be a number that is not negative");
+  return Fail(ErrorCode::kInvalidArgument, "'after' must be a non-negative integer");
 }
 
 bool HearsAnotherLeader(const v1::ListMetaserversResponse& self) {
@@ -45,6 +45,7 @@ bool HearsAnotherLeader(const v1::ListMetaserversResponse& self) {
 std::string ContentTypeOf(const std::string& name) {
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
+  if (name.ends_with(".md")) return "text/plain; charset=utf-8";
   return name.ends_with(".svg") ? "image/svg+xml" : "text/html; charset=utf-8";
 }
 
@@ -83,7 +84,7 @@ Result<Response> Dashboard::AskLeader(v1::Method method,
     if (member.server() != self.leader() || member.server() == self.server()) continue;
     return Ask<Response>(member, method, request, kLeaderPatience);
   }
-  return Fail(ErrorCode::kNotLeader, "no other metaserver leads");
+  return Fail(ErrorCode::kNotLeader, "no other metaserver is the leader");
 }
 
 void Dashboard::AddMembers(v1::Overview& overview) {
@@ -218,6 +219,8 @@ HttpResponse Dashboard::JsonResponse(const HttpRequest& request,
 
 HttpResponse Dashboard::AssetResponse(const std::string& name, std::string_view contents) {
   HttpResponse response{.content_type = ContentTypeOf(name), .body = std::string(contents)};
+  // The manual is public, and a page whose own metaserver has failed loads it from another one.
+  if (name.ends_with(".md")) response.headers["Access-Control-Allow-Origin"] = "*";
   if (!name.ends_with(".html")) return response;
   (void)OverviewJson();  // This learns the origins.
   std::set<std::string> sources = Origins();
@@ -264,7 +267,7 @@ Probes Dashboard::MakeProbes() {
   const auto collect = [this](Scrape& scrape) {
     scrape.Add(*parts_.calls);
     scrape.AddCounter("cairn_write_ranges_total",
-                      "Leases on ranges that went to mounts that write one file at the same time.",
+                      "Byte-range leases granted to mounts that write to a file concurrently.",
                       static_cast<double>(parts_.leases->ranges_granted()));
     Result<v1::Overview> overview = parts_.overviews->BuildOverview();
     if (!overview) return;
@@ -274,7 +277,8 @@ Probes Dashboard::MakeProbes() {
     AddMetaserverMetrics(*overview, scrape);
     const Result<v1::StateRecord> state = LoadState(*parts_.state->View());
     if (!state || !overview->led()) return;
-    scrape.AddGauge("cairn_snapshots", "Snapshots, with those that are being taken or removed.",
+    scrape.AddGauge("cairn_snapshots",
+                    "Number of snapshots, including those being created or deleted.",
                     static_cast<double>(state->books().snapshot_count()));
   };
   return {collect, [this] { return CheckReady(); }};

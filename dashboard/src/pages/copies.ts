@@ -4,6 +4,7 @@ import {html, nothing} from 'lit-html';
 import type {LedOverview, RedundancyCell} from '../api';
 import {diskNames} from '../disks';
 import {bytes, counted} from '../format';
+import {manualLink} from '../links';
 import {badge, Pager, table, type Tone} from '../widgets';
 
 const pager = new Pager();
@@ -15,12 +16,12 @@ export function toneOfCopies({wanted, present}: RedundancyCell): Tone {
 
 /** A new leader has not heard the size of a group whose disks are all down. */
 export function sizeOf(cell: RedundancyCell): string {
-  return cell.present === 0 && Number(cell.bytes) === 0 ? 'size not known' : bytes(cell.bytes);
+  return cell.present === 0 && Number(cell.bytes) === 0 ? 'size unknown' : bytes(cell.bytes);
 }
 
 function wordOf({wanted, present}: RedundancyCell): string {
-  if (present >= wanted) return present > wanted ? 'moving' : 'complete';
-  return ['unreadable', 'last copy'][present] ?? 'reduced';
+  if (present >= wanted) return present > wanted ? 'rebalancing' : 'healthy';
+  return ['unreadable', 'last copy'][present] ?? 'degraded';
 }
 
 function cellOf(cell?: RedundancyCell) {
@@ -34,7 +35,7 @@ function cellOf(cell?: RedundancyCell) {
 }
 
 function matrix(cells: RedundancyCell[]) {
-  if (cells.length === 0) return html`<p class="quiet">No chunk has been written yet.</p>`;
+  if (cells.length === 0) return html`<p class="quiet">No data has been written yet.</p>`;
   const most = Math.max(...cells.flatMap((cell) => [cell.wanted, cell.present]));
   const columns = Array.from({length: most + 1}, (_, present) => present);
   const rows = [...new Set(cells.map((cell) => cell.wanted))].map((wanted) => [
@@ -42,7 +43,7 @@ function matrix(cells: RedundancyCell[]) {
     ...columns.map((present) => cellOf(
         cells.find((cell) => cell.wanted === wanted && cell.present === present))),
   ]);
-  return table('Copies', ['Wanted', ...columns.map((present) => `${present} there`)], 1, rows);
+  return table('Copies', ['Target', ...columns.map((present) => `${present} available`)], 1, rows);
 }
 
 function onlyCopies(led: LedOverview) {
@@ -51,10 +52,10 @@ function onlyCopies(led: LedOverview) {
   const risks = [...led.risks].sort((a, b) => Number(b.only_copy_bytes) - Number(a.only_copy_bytes));
   return html`
     <section class="card">
-      <h2>Lost if one more disk fails</h2>
-      ${risks.length > 0 ? nothing : html`<p class="quiet">No disk holds the only copy of anything.</p>`}
+      <h2>At risk if one more disk fails</h2>
+      ${risks.length > 0 ? nothing : html`<p class="quiet">No disk holds the only copy of any data.</p>`}
       ${risks.length === 0 ? nothing : table(
-          'Only copies', ['Where', 'Host', 'Data that has no other copy'], 2,
+          'Data at risk', ['Disk', 'Host', 'Data with no other copy'], 2,
           pager.take(risks).map(
               (risk) => [names.get(risk.disk), hosts.get(risk.disk), bytes(risk.only_copy_bytes)]))}
       ${pager.button(risks.length)}
@@ -64,9 +65,10 @@ function onlyCopies(led: LedOverview) {
 export function copiesPage(led: LedOverview) {
   return html`
     <section id="copies" class="card">
-      <h2>Copies wanted, and copies there</h2>
+      <h2>Replication status</h2>
       <p class="quiet">
-        A copy counts if it can serve now. Chunks are copied and repaired by placement group.
+        Data by target and available number of copies. Chunks are replicated and repaired by
+        placement group. See ${manualLink('operations/layouts.md', 'Layouts')}.
       </p>
       ${matrix(led.redundancy)}
     </section>

@@ -2,7 +2,8 @@
 import {html, nothing} from 'lit-html';
 
 import type {HealthItem, LedOverview, Overview} from '../api';
-import type {Feed} from '../feed';
+import {type Feed, UNKNOWN_AFTER_SECONDS} from '../feed';
+import {manualLink, withManualLinks} from '../links';
 import {badge, Pager, type Tone, toneOf} from '../widgets';
 import {filesAtRisk} from './files_at_risk';
 
@@ -10,7 +11,7 @@ const pager = new Pager(6);
 
 export function verdict(feed: Feed): {tone: Tone, word: string} {
   const health = feed.latest?.health;
-  if (!health || (feed.latest?.led && feed.staleSeconds() > 0)) {
+  if (!health || (feed.latest?.led && feed.staleSeconds() >= UNKNOWN_AFTER_SECONDS)) {
     return {tone: 'error', word: 'Unknown'};
   }
   if (health.some((item) => item.severity === 'error')) return {tone: 'error', word: 'Error'};
@@ -21,16 +22,17 @@ function headline(latest: Overview, led?: LedOverview): string {
   if (latest.headline) return latest.headline;
   if (latest.health.length > 0) {
     // Release 0.2 makes no headlines, so there the lack of one does not say that data is complete.
-    return latest.headline === undefined ? 'Something needs attention.' :
-                                           'All data has its copies, but something needs attention.';
+    return latest.headline === undefined ? 'The cluster needs attention.' :
+                                           'All data is fully replicated, but the cluster needs attention.';
   }
-  return led?.status.chunkservers.length ? 'All is well. Everything has all its copies.' :
+  return led?.status.chunkservers.length ? 'The cluster is healthy. All data is fully replicated.' :
                                            'No chunkserver has joined yet.';
 }
 
 export function healthPanel(feed: Feed) {
   const {tone, word} = verdict(feed);
-  const latest = word === 'Unknown' ? undefined : feed.latest;
+  const latest = feed.latest;
+  const isKnown = latest && word !== 'Unknown';
   const isError = (item: HealthItem) => Number(item.severity === 'error');
   const items = [...latest?.health ?? []].sort(
       (a, b) => isError(b) - isError(a) || a.code.localeCompare(b.code));
@@ -39,11 +41,15 @@ export function healthPanel(feed: Feed) {
   const adviceAt = (i: number) => {
     const code = shown[i]?.code ?? '';
     const advice = code === shown[i + 1]?.code ? '' : latest?.advice?.[code];
-    return advice ? html`<p class="advice"><b>What to do:</b> ${advice}</p>` : nothing;
+    return !advice ? nothing : html`
+      <p class="advice">
+        <b>What to do:</b> ${withManualLinks(advice)} ·
+        ${manualLink(`operations/health.md#${code.toLowerCase()}`, `About ${code}`)}
+      </p>`;
   };
   return html`
     <section id="health" class="card health ${tone}">
-      <h2>${latest ? headline(latest, feed.led) : 'The state of the cluster is not known.'}</h2>
+      <h2>${isKnown ? headline(latest, feed.led) : 'The cluster state is unknown.'}</h2>
       ${items.length === 0 ? nothing : html`
         <ul>
           ${shown.map((item, i) => html`

@@ -36,20 +36,20 @@ function totals(led: LedOverview) {
   const room = led.room_bytes;
   return html`
     <dl class="figures card totals">
-      ${figure('file-bytes', 'In files', bytes(file_bytes),
-               `${bytes(sum(up, (disk) => disk.stored_bytes))} with copies`)}
+      ${figure('file-bytes', 'Total file size', bytes(file_bytes),
+               `${bytes(sum(up, (disk) => disk.stored_bytes))} with replication`)}
       ${figure('inodes', 'Inodes', count(inodes))}
-      ${figure('room', 'Room for files', room === undefined ? 'not known' : bytes(room),
+      ${figure('room', 'Available space', room === undefined ? 'unknown' : bytes(room),
                `with ${counted(defaultCopies(led), 'copy', 'copies')} each`)}
-      ${snapshots && figure('snapshots', 'Only in snapshots',
+      ${snapshots && figure('snapshots', 'Snapshot space',
                             snapshots.disk_bytes === undefined ? '–' : bytes(snapshots.disk_bytes),
                             counted(Number(snapshots.count), 'snapshot', 'snapshots'))}
-      ${trash && figure('trash', 'In the trash', bytes(trash.bytes),
+      ${trash && figure('trash', 'Trash', bytes(trash.bytes),
                         counted(Number(trash.entries), 'entry', 'entries'))}
       ${figure('disks-up', 'Disks up', `${count(up.length)} of ${count(disks.length)}`)}
       ${figure('metaservers-up', 'Metaservers up',
                `${members.filter((member) => member.heard).length} of ${members.length}`,
-               `metaserver ${led.group.server} leads`)}
+               `metaserver ${led.group.server} is the leader`)}
       ${figure('mount-count', 'Mounts', count(sessions.length))}
     </dl>`;
 }
@@ -78,7 +78,7 @@ export function overviewPage(led: LedOverview, feed: Feed) {
     <div class="columns">
       ${recoveryPanel(led)}
       <section class="card">
-        <div class="title"><h2>Latest events</h2><a href="#events">All events</a></div>
+        <div class="title"><h2>Recent events</h2><a href="#events">All events</a></div>
         ${timeline(feed.events.slice(-4).reverse())}
       </section>
     </div>

@@ -3,6 +3,7 @@ import {html, nothing} from 'lit-html';
 
 import type {LedOverview, Queue} from '../api';
 import {count, counted, duration} from '../format';
+import {hiddenPathsHint, manualLink} from '../links';
 import {badge, Filter, Pager, table} from '../widgets';
 
 const COLUMNS = ['Queue', 'Ready', 'Taken', 'Delayed', 'Being written', 'Dead', 'Oldest'];
@@ -10,7 +11,7 @@ const pager = new Pager();
 const filter = new Filter();
 
 function nameOf({path, inode}: Queue): string {
-  return path || `directory ${inode}`;
+  return path || `directory (inode ${inode})`;
 }
 
 function row(queue: Queue) {
@@ -32,11 +33,12 @@ export function queuesPage({queues = [], queue_count}: LedOverview) {
         ${total > 0 ? filter.box('Directory') : nothing}
       </div>
       ${total > 0 ? table('Queues', COLUMNS, 1, pager.take(found).map(row)) :
-                    html`<p class="quiet">“cairn queue create” makes a directory a queue of jobs.</p>`}
+                    html`<p class="quiet">Create a job queue with “cairn queue create”.
+                      See ${manualLink('operations/queues.md', 'Queues')}.</p>`}
       ${pager.button(found.length)}
       ${total > queues.length ? html`<p class="quiet">Only ${count(queues.length)} are listed.</p>` : nothing}
       ${queues.some((queue) => !queue.path) ?
-            html`<p class="quiet">This page names the directories only if http_paths is set.</p>` :
+            html`<p class="quiet">${hiddenPathsHint()}</p>` :
             nothing}
     </section>`;
 }

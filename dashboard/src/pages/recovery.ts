@@ -42,17 +42,17 @@ function filling(rebalance?: Rebalance) {
   const pace = seconds > 0 ? `, at ${rate(rebalance.bytes_per_second ?? 0)}, for about ${duration(seconds)}` : '';
   return html`
     <p class="progress">
-      <span id="filling-words">Filling ${counted(disks.length, 'disk')}: ${bytes(left)} left${pace}.</span>
+      <span id="filling-words">Rebalancing to ${counted(disks.length, 'disk')}: ${bytes(left)} left${pace}.</span>
       <b>${percent} %</b>
     </p>
-    <progress id="filling" max="100" value=${percent} aria-label="Filling"></progress>`;
+    <progress id="filling" max="100" value=${percent} aria-label="Rebalancing"></progress>`;
 }
 
 function queue(led: LedOverview) {
   const short = led.redundancy.filter((cell) => cell.present < cell.wanted)
                     .sort((a, b) => a.present - b.present);
   if (short.length === 0) return nothing;
-  return table('Repair queue', ['Waiting, in this order', 'Data', 'Placement groups'], 1,
+  return table('Repair queue', ['Degraded data, by priority', 'Data', 'Placement groups'], 1,
       short.map((cell) => [
         badge(toneOfCopies(cell), `${cell.present} of ${counted(cell.wanted, 'copy', 'copies')} left`),
         sizeOf(cell),
@@ -62,9 +62,9 @@ function queue(led: LedOverview) {
 
 function risk(led: LedOverview) {
   const worst = led.risks.reduce((most, each) => Math.max(most, Number(each.only_copy_bytes)), 0);
-  const note = worst === 0 ? 'any one disk may fail' :
-      `at most; ${bytes(sum(led.risks, (each) => each.only_copy_bytes))} have one copy`;
-  return figure('at-risk', 'Lost if one more disk fails', worst === 0 ? 'nothing' : bytes(worst), note);
+  const note = worst === 0 ? 'tolerates any single disk failure' :
+      `worst case; ${bytes(sum(led.risks, (each) => each.only_copy_bytes))} have one copy`;
+  return figure('at-risk', 'At risk if one more disk fails', worst === 0 ? 'none' : bytes(worst), note);
 }
 
 /** Says when the grace ends for the first few disks that are down. */
@@ -72,9 +72,9 @@ function countdowns(led: LedOverview): string[] {
   const names = diskNames(led.status.chunkservers);
   const graces = [...led.graces ?? []].sort((a, b) => a.seconds_left - b.seconds_left);
   const words = graces.slice(0, MOST_COUNTDOWNS).map(
-      (grace) => `Copying starts in ${grace.seconds_left} s, unless ${names.get(grace.disk)} returns.`);
+      (grace) => `Repair starts in ${grace.seconds_left} s, unless ${names.get(grace.disk)} returns.`);
   const more = graces.length - words.length;
-  return more > 0 ? [...words, `It also waits for ${counted(more, 'other disk')}.`] : words;
+  return more > 0 ? [...words, `Repair is also pending for ${counted(more, 'other disk')}.`] : words;
 }
 
 export function recoveryPanel(led: LedOverview) {
@@ -90,8 +90,8 @@ export function recoveryPanel(led: LedOverview) {
       ${waits.length === 0 ? nothing : html`<p id="repair-waits"><b>${waits.join(' ')}</b></p>`}
       <dl class="figures">
         ${running && waits.length === 0 ? [
-          figure('time-left', 'Time left', left > 0 ? duration(left) : 'not known',
-                 left > 0 ? '' : 'nothing is being copied yet'),
+          figure('time-left', 'Time remaining', left > 0 ? duration(left) : 'unknown',
+                 left > 0 ? '' : 'copying has not started'),
           figure('repair-rate', 'Rate', rate(running.bytes_per_second)),
         ] : nothing}
         ${risk(led)}

@@ -3,12 +3,14 @@ import {html, nothing} from 'lit-html';
 
 import type {Int64, LedOverview, Quota, RoomPart, RoomUse, Subject} from '../api';
 import {bytes, count, counted, duration} from '../format';
+import {hiddenPathsHint, manualLink} from '../links';
 import {badge, Filter, Pager, table} from '../widgets';
 
 const pager = new Pager();
 const filter = new Filter();
 
 function nameOf({kind, id, path}: Subject): string {
+  if (kind === 'DIRECTORY') return path || `directory (inode ${id})`;
   return path || `${kind.toLowerCase()} ${id}`;
 }
 
@@ -23,7 +25,7 @@ function state(quota: Quota) {
   if (quota.state === 'FULL') return badge('error', 'full');
   if (quota.state === 'NEARLY_FULL') return badge('warning', 'nearly full');
   if (quota.state === 'OK') return badge('good', 'ok');
-  return badge('warning', `grace ends in ${duration(Number(quota.grace_seconds_left))}`);
+  return badge('warning', `grace period ends in ${duration(Number(quota.grace_seconds_left))}`);
 }
 
 function use(quota: Quota, part: 'bytes'|'inodes', format: (amount: Int64) => string) {
@@ -37,7 +39,7 @@ function quotasCard(room: RoomUse) {
   const total = Number(room.quota_count);
   const found = room.quotas.filter((quota) => filter.matches(nameOf(quota.subject)));
   const rows = pager.take(found).map((quota) => [
-    nameOf(quota.subject), state(quota), bar(quota.fullness, 'Use of the quota'),
+    nameOf(quota.subject), state(quota), bar(quota.fullness, 'Quota usage'),
     use(quota, 'bytes', bytes), use(quota, 'inodes', count),
   ]);
   return html`
@@ -46,11 +48,12 @@ function quotasCard(room: RoomUse) {
         <h2>${counted(total, 'quota')}</h2>
         ${total > 0 ? filter.box('Directory, user or group') : nothing}
       </div>
-      ${total > 0 ? table('Quotas', ['Of', 'State', 'Use', 'Bytes', 'Inodes'], 3, rows) :
-                    html`<p class="quiet">“cairn quota set” limits a directory, a user or a group.</p>`}
+      ${total > 0 ? table('Quotas', ['Applies to', 'State', 'Usage', 'Bytes', 'Inodes'], 3, rows) :
+                    html`<p class="quiet">Limit a directory, user or group with “cairn quota set”.
+                      See ${manualLink('operations/quotas.md', 'Quotas')}.</p>`}
       ${pager.button(found.length)}
       ${total > room.quotas.length ?
-            html`<p class="quiet">These are the fullest. “cairn quota ls” lists all.</p>` :
+            html`<p class="quiet">Only the fullest quotas are shown. Run “cairn quota ls” for all.</p>` :
             nothing}
     </section>`;
 }
@@ -66,7 +69,7 @@ function partsCard(id: string, title: string, parts: RoomPart[], room: RoomUse) 
     <section id=${id} class="card">
       <h2>${title}</h2>
       ${rows.length > 0 ? table(title, ['Name', 'Share', 'Allocated', 'Files'], 2, rows) :
-                          html`<p class="quiet">There are none.</p>`}
+                          html`<p class="quiet">No usage recorded.</p>`}
     </section>`;
 }
 
@@ -79,34 +82,39 @@ function snapshotsCard({snapshots = []}: RoomUse) {
   return html`
     <section id="snapshot-space" class="card">
       <h2>Snapshots</h2>
-      ${table('Snapshots', ['Directory', 'Snapshots', 'Held only by them'], 1, rows)}
-      <p class="quiet">The space counts all copies. “cairn snapshot ls --all” lists every snapshot.</p>
+      ${table('Snapshots', ['Directory', 'Snapshots', 'Exclusive space'], 1, rows)}
+      <p class="quiet">
+        Space includes replication. Run “cairn snapshot ls --all” to list every snapshot.
+        See ${manualLink('operations/snapshots.md', 'Snapshots')}.
+      </p>
     </section>`;
 }
 
 function remarks(room: RoomUse) {
-  const hidesPaths = room.directories.some((part) => !part.subject.path);
+  const hidesPaths = [...room.directories, ...room.quotas, ...room.snapshots ?? []].some(
+      ({subject}) => subject.kind === 'DIRECTORY' && !subject.path);
   return html`
     <p class="quiet">
-      Files take ${bytes(room.total.allocated_bytes)}, counting one copy.
-      ${room.is_partial ? 'There are too many to look at all, so a larger one may be missing.' : ''}
-      ${hidesPaths ? '“cairn du” names the directories. This page does only if http_paths is set.' : ''}
+      Files use ${bytes(room.total.allocated_bytes)} before replication.
+      ${room.is_partial ? 'The scan reached its limit, so these lists may omit large entries.' : ''}
+      ${hidesPaths ? html`Run “cairn du” for usage by path. ${hiddenPathsHint()}` : ''}
     </p>`;
 }
 
 export function roomPage({room}: LedOverview) {
   if (!room) {
-    return html`<p class="quiet">This needs “cairn upgrade finalize”, and the count that follows.</p>`;
+    return html`<p class="quiet">Usage is available after “cairn upgrade finalize” and the initial
+      usage scan. See ${manualLink('operations/upgrade.md', 'Upgrading')}.</p>`;
   }
   return html`
     <div id="room">
+      ${remarks(room)}
       ${quotasCard(room)}
       ${partsCard('directories', 'Largest directories', room.directories, room)}
       ${snapshotsCard(room)}
       <div class="columns">
-        ${partsCard('users', 'Largest users', room.users, room)}
-        ${partsCard('groups', 'Largest groups', room.groups, room)}
+        ${partsCard('users', 'Top users', room.users, room)}
+        ${partsCard('groups', 'Top groups', room.groups, room)}
       </div>
-      ${remarks(room)}
     </div>`;
 }

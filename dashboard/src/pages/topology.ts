@@ -1,9 +1,10 @@
 // Racks, their hosts and their disks.
 import {html, nothing} from 'lit-html';
 
-import type {ClusterEvent, Disk, LedOverview, Rates} from '../api';
+import type {ClusterEvent, Disk, DiskActivity, LedOverview} from '../api';
 import {diskNames} from '../disks';
 import {bytes, count, counted, duration, rate} from '../format';
+import {inProgress, isStalled, meanAndP99} from '../latency';
 import {badge, Filter, Pager, type Tone} from '../widgets';
 
 const NEAR_FULL = 0.95;
@@ -27,7 +28,7 @@ function stateOf(disk: Disk): {tone: Tone, word: string} {
   if (disk.state === 'SERVER_DRAINING') return {tone: 'warning', word: 'draining'};
   if (fillOf(disk) > NEAR_FULL) return {tone: 'warning', word: 'nearly full'};
   if (Number(disk.checksum_errors) > 0) return {tone: 'warning', word: 'checksum errors'};
-  return disk.syncing_groups > 0 ? {tone: 'info', word: 'filling'} : {tone: 'good', word: 'up'};
+  return disk.syncing_groups > 0 ? {tone: 'info', word: 'backfilling'} : {tone: 'good', word: 'up'};
 }
 
 function groupBy(disks: Disk[], key: (disk: Disk) => string): [string, Disk[]][] {
@@ -51,7 +52,7 @@ function fillBar(disk: Disk) {
   if (Number(disk.total_bytes) === 0) return nothing;
   const percent = Math.floor(100 * fillOf(disk));
   return html`
-    <progress max="100" value=${percent} aria-label="Fill"></progress>
+    <progress max="100" value=${percent} aria-label="Space used"></progress>
     <small>${percent} % of ${bytes(disk.total_bytes)} used</small>`;
 }
 
@@ -64,7 +65,15 @@ function slowFigures({up, slow}: Disk) {
       `${work}: ${count(own)} operations/s, peers ${count(peers)}`}</small>`;
 }
 
-function diskTile(disk: Disk, name: string, held?: string, rates?: Rates) {
+function activityFigures({rates, latency}: DiskActivity) {
+  const [mean, p99] = meanAndP99(latency);
+  return html`
+    <small>read ${rate(rates.read_bytes_per_second)}, write ${rate(rates.written_bytes_per_second)}</small>
+    <small>latency: mean ${mean}, p99 ${p99}</small>
+    <small>in progress: ${inProgress(latency)}</small>`;
+}
+
+function diskTile(disk: Disk, name: string, held?: string, activity?: DiskActivity) {
   const {tone, word} = stateOf(disk);
   return html`
     <li class="disk ${tone}" id="disk-${disk.server}">
@@ -72,22 +81,22 @@ function diskTile(disk: Disk, name: string, held?: string, rates?: Rates) {
       ${slowFigures(disk)}
       ${fillBar(disk)}
       <small>${disk.up ? `${bytes(disk.stored_bytes)} in chunks` : held}</small>
-      <small>${disk.up && rates ? `out ${rate(rates.read_bytes_per_second)}, ` +
-                                  `in ${rate(rates.written_bytes_per_second)}` : nothing}</small>
+      ${disk.up && activity ? activityFigures(activity) : nothing}
     </li>`;
 }
 
 export function topologyPage(led: LedOverview, events: ClusterEvent[]) {
   const all = led.status.chunkservers;
-  const rates = new Map(led.activity.disks.map((each) => [each.disk, each.rates]));
+  const activity = new Map(led.activity.disks.map((each) => [each.disk, each]));
   const names = diskNames(all);
   const nameOf = (disk: Disk) => names.get(disk.server) ?? '';
   const held = heldByName(events);
   const tile = (disk: Disk) =>
-      diskTile(disk, nameOf(disk), held.get(nameOf(disk)), rates.get(disk.server));
+      diskTile(disk, nameOf(disk), held.get(nameOf(disk)), activity.get(disk.server));
   const found = all.filter(
       (disk) => filter.matches(`${disk.rack} ${disk.host} disk ${nameOf(disk)} ${stateOf(disk).word}`));
-  const isWell = (disk: Disk) => stateOf(disk).tone === 'good';
+  const isWell = (disk: Disk) =>
+      stateOf(disk).tone === 'good' && !isStalled(activity.get(disk.server)?.latency);
   const shown = pager.take([...found.filter((disk) => !isWell(disk)), ...found.filter(isWell)])
                     .sort((a, b) => a.server - b.server);
   const hosts = new Set(all.map((disk) => disk.host)).size;

@@ -20,7 +20,7 @@ from http_pages import get_json, origins
 from monitoring.monitoring_test import MEBIBYTE, store
 from python_module import cairn
 
-PAGES = ["Overview", "Copies", "Topology", "Room", "Queues", "Metaservers", "Mounts", "Events"]
+PAGES = ["Overview", "Copies", "Topology", "Usage", "Queues", "Metaservers", "Mounts", "Events"]
 MARKUP = "<img src=x onerror=alert(1)><b>&amp;"
 
 
@@ -55,14 +55,14 @@ def the_numbers_are_those_of_cairn_status_and_names_are_text():
         servers = origins(made)
         headers = page.do("open", servers["meta2"])
         assert "default-src 'none'" in headers["content-security-policy"]
-        page.wait_for("#health", "All is well")
+        page.wait_for("#health", "The cluster is healthy")
         status = made.status()
         assert page.text("#file-bytes") == f"{int(status['file_bytes']) / MEBIBYTE:.1f} MiB"
-        assert page.text("#file-bytes + .note") == "15.0 MiB with copies"
+        assert page.text("#file-bytes + .note") == "15.0 MiB with replication"
         assert page.text("#inodes") == status["inodes"]
         assert page.text("#disks-up") == f"5 of {len(status['chunkservers'])}"
         assert page.text("#mount-count") == str(len(status["sessions"])) == "2"
-        assert f"metaserver {status['metaserver']['server']} leads" in page.text(".totals")
+        assert f"metaserver {status['metaserver']['server']} is the leader" in page.text(".totals")
         page.go("Copies")
         assert f"5.0 MiB {status['full_groups']} groups" in page.text(".cell.good")
         page.go("Topology")
@@ -71,7 +71,7 @@ def the_numbers_are_those_of_cairn_status_and_names_are_text():
         page.go("Mounts")
         page.wait_for("#mounts", MARKUP)
         assert page.do("evaluate", "document.querySelectorAll('main img').length") == 0
-        page.wait_for("#mounts", "5.0 MiB in all")
+        page.wait_for("#mounts", "5.0 MiB total")
         assert page.do("errors") == [] and page.do("origins") == [servers["meta2"]]
 
 
@@ -81,7 +81,7 @@ def every_page_works_by_keyboard_on_a_phone_and_in_the_dark():
         page.do("resize", 390, 800)
         page.do("scheme", "dark")
         page.do("open", origins(made)["meta1"])
-        page.wait_for("#health", "All is well")
+        page.wait_for("#health", "The cluster is healthy")
         for name in PAGES:
             page.do("press", "Tab")
             page.do("press", "Enter")
@@ -123,7 +123,8 @@ def a_phone_shows_every_figure_of_a_failure():
         assert not any(hidden.values()), hidden
         page.go("Copies")
         assert page.do("evaluate", """getComputedStyle(
-            document.querySelector('td:has(.cell.warning)'), '::before').content""") == '"2 there"'
+            document.querySelector('td:has(.cell.warning)'), '::before').content""") == (
+            '"2 available"')
 
 
 @contextlib.contextmanager
@@ -148,8 +149,8 @@ def the_grace_is_a_countdown_and_the_repair_is_one_of_copies():
         name = f"chunkserver {dead['server']}"
         page.wait_for("#repair-waits", f"s, unless {name} returns.")
         picture(page, "grace")
-        assert re.match(r"Copying starts in \d+ s,", page.text("#repair-waits"))
-        assert not re.search("not known|0 B/s|grace", page.text("#health") + page.text("#recovery"))
+        assert re.match(r"Repair starts in \d+ s,", page.text("#repair-waits"))
+        assert not re.search("unknown|0 B/s|grace", page.text("#health") + page.text("#recovery"))
         made.cairn("repair", "now")
         page.wait_for(".timeline", f"REPAIRED the copies that {name} held", seconds=120)
         page.wait_for("#repair-words", "Done")
@@ -186,6 +187,36 @@ def a_dead_disk_has_one_name_one_state_and_what_it_held():
         page.do("open", origins(made)["meta2"] + "/#topology")
         page.wait_for(tile, held)
         assert "of 0 B" not in page.text(tile)
+
+
+def advice_links_to_the_manual_at_both_widths():
+    with a_page_on_a_dead_chunkserver() as (made, page, _):
+        for width in (390, 1280):
+            page.do("resize", width, 860)
+            for name in reversed(PAGES):
+                page.go(name)
+                picture(page, f"{width}-{name.lower()}")
+            page.do("evaluate", "document.querySelector('.advice a:last-child').click()")
+            page.wait_for("#manual-chunkserver_down", "CHUNKSERVER_DOWN")
+            picture(page, f"{width}-manual")
+            assert page.do("evaluate", "document.documentElement.scrollWidth") <= width
+        page.do("open", origins(made)["meta1"] + "/#room")
+        page.wait_for("nav [aria-current=page]", "Usage")
+        assert page.do("errors") == []
+
+
+def a_slow_poll_keeps_the_problem_list():
+    with cluster(meta=1) as made, open_page() as page:
+        made.kill("chunk", 3)
+        page.do("open", origins(made)["meta1"])
+        page.wait_for("#health", "CHUNKSERVER_DOWN")
+        page.do("stallOverview", 2)
+        page.wait_for("#stale", "Waiting for a response")
+
+        def has_recovered():
+            assert "CHUNKSERVER_DOWN" in page.text("#health")
+            return page.text("#stale") == ""
+        wait_until(has_recovered, 30, "the next response")
 
 
 def a_queue_shows_its_depth_and_age_and_its_name_as_text():
@@ -273,7 +304,7 @@ def the_page_shows_a_dead_chunkserver_and_its_repair():
         made.cairn("repair", "throttle", "4M")
         page.do("open", origins(made)["meta1"])
         store(made.mount / "file", 800 * MEBIBYTE)
-        page.wait_for("#health", "All is well")
+        page.wait_for("#health", "The cluster is healthy")
         # The throttle holds only while a mount uses the servers.
         with subprocess.Popen(["fio", "--name=load", f"--filename={made.mount}/file", "--bs=64k",
                                "--rw=randrw", "--rate=4m,2m", "--time_based", "--runtime=600",
@@ -296,7 +327,7 @@ def the_page_shows_a_dead_chunkserver_and_its_repair():
               f" off by {statistics.median(errors):.0%} in the median, {max(errors):.0%} at most")
         assert noticed < 5 and statistics.median(errors) < 0.2
         assert len(set(values)) > 10 and values[-1] >= 90, sorted(set(values))
-        page.wait_for("#health", "All data has its copies")
+        page.wait_for("#health", "All data is fully replicated")
         for name in PAGES:
             page.go(name)
             picture(page, name.lower())
@@ -310,7 +341,7 @@ def the_page_outlives_its_own_metaserver_and_then_says_how_old_it_is():
         wait_until(lambda: all(len(get_json(servers[f"meta{n}"] + "/api/v1/overview")["dashboards"])
                                == 3 for n in (1, 2, 3)), 30, "all to know each other")
         page.do("open", servers[f"meta{leader}"])
-        page.wait_for("#health", "All is well")
+        page.wait_for("#health", "The cluster is healthy")
         made.kill("meta", leader)
         page.wait_for("#health", "META_DOWN")
         (made.mount / "new").mkdir()
@@ -321,9 +352,9 @@ def the_page_outlives_its_own_metaserver_and_then_says_how_old_it_is():
         last, = {1, 2, 3} - {leader, second}
         made.kill("meta", second)
         page.wait_for("#health", "Too few metaservers answer")
-        page.wait_for("#stale", "No metaserver leads. The figures below are")
+        page.wait_for("#stale", "The metaservers have no leader. The figures below are")
         made.pause("meta", last)
-        page.wait_for("#health", "not known")
+        page.wait_for("#health", "unknown")
         wait_until(lambda: int(re.search(r"are (\d+) s old", page.text("#stale"))[1]) >= 12, 30,
                    "the age to grow")
         assert "Unknown" in page.text("#verdict")
@@ -383,7 +414,7 @@ def an_idle_cluster_stays_idle_also_with_the_page_open():
         idle = cost_of(made, 20)
         with open_page() as page:
             page.do("open", origins(made)[f"meta{made.leader() % 3 + 1}"])
-            page.wait_for("#health", "All is well")
+            page.wait_for("#health", "The cluster is healthy")
             watched = cost_of(made, 20)
         print(f"meta{made.leader()} leads")
         for name in idle:
@@ -400,6 +431,8 @@ if __name__ == "__main__":
          a_phone_shows_every_figure_of_a_failure,
          the_grace_is_a_countdown_and_the_repair_is_one_of_copies,
          a_dead_disk_has_one_name_one_state_and_what_it_held,
+         advice_links_to_the_manual_at_both_widths,
+         a_slow_poll_keeps_the_problem_list,
          a_queue_shows_its_depth_and_age_and_its_name_as_text,
          the_room_for_files_is_that_of_df,
          the_page_shows_what_the_trash_holds,
