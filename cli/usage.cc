@@ -7,6 +7,7 @@
 
 #include "cli/command_tree.h"
 #include "common/printable.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -76,6 +77,10 @@ std::string ExplainUnknownOption(const CommandNode& command, const std::string& 
   return ExplainUnknown("option", typed, NearestName(typed, names), command);
 }
 
+bool LooksLikeOption(const std::string& word) {
+  return word.starts_with('-') && word != "--";
+}
+
 }  // namespace
 
 CLI::Validator NumberOf(const std::string& what) {
@@ -91,10 +96,41 @@ CLI::Validator ListedNumberOf(const std::string& thing, const std::string& listi
   return NumberOf(fmt::format("{} number; 'cairn {}' shows them", thing, listing_verb));
 }
 
+CLI::Validator DurationAsNumber(std::chrono::seconds unit) {
+  const auto convert = [unit](std::string& text) -> std::string {
+    if (CLI::TypeValidator<int64_t>()(text).empty()) return "";
+    const Result<std::chrono::seconds> time = ParseDuration(text);
+    if (!time) return std::string(time.error().message());
+    if (time->count() % unit.count() != 0) {
+      return "must be a multiple of " + DurationInWords(static_cast<uint64_t>(unit.count()));
+    }
+    text = std::to_string(*time / unit);
+    return "";
+  };
+  return {convert, ""};
+}
+
+Status NameRefusedCommand(const CLI::App& app, const Status& failure) {
+  constexpr std::string_view kRefusal = "may not call ";
+  std::string text(failure.message());
+  const size_t start = text.find(kRefusal);
+  if (start == std::string::npos) return failure;
+  const CLI::App* command = &app;
+  while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
+  const size_t end = text.find_first_of("; ", start + kRefusal.size());
+  text.replace(start, end - start, "may not run '" + DescribeCommand(*command).Path(" ") + "'");
+  return Status(failure.code(), text);
+}
+
 std::string ExplainUsageError(const CLI::App& app, const CLI::ParseError& error) {
   const std::vector<std::string> unknown = app.remaining();
   const std::vector<CLI::App*> chosen = app.get_subcommands();
-  if (unknown.empty() && !chosen.empty()) return ExplainUsageError(*chosen.front(), error);
+  // An unknown option's value is taken as an argument, which leaves the last words to the parent.
+  if (!chosen.empty() &&
+      (unknown.empty() ||
+       std::ranges::any_of(chosen.front()->remaining(/*recurse=*/true), LooksLikeOption))) {
+    return ExplainUsageError(*chosen.front(), error);
+  }
 
   const CommandNode command = DescribeCommand(app);
   if (!command.verbs.empty()) {
@@ -105,7 +141,7 @@ std::string ExplainUsageError(const CLI::App& app, const CLI::ParseError& error)
                        fmt::join(VerbNames(command), ", "));
   }
   for (const std::string& word : unknown) {
-    if (word.starts_with('-') && word != "--") return ExplainUnknownOption(command, word);
+    if (LooksLikeOption(word)) return ExplainUnknownOption(command, word);
   }
   return error.what();
 }

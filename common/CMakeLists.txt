@@ -5,8 +5,8 @@ cairn_library(cairn_common
           durable_leveldb.cc file_env.cc range_crcs.cc config_keys.cc format.cc periodic_thread.cc thread_pool.cc
           file_presence.cc free_descriptors.cc leveldb_recovery.cc synced_mark_file.cc
           mount_id.cc ballast_files.cc disk_verdict.cc self_restart.cc shortage_watch.cc
-          syslog_sink.cc retry.cc cancellation.cc sha256.cc calendar.cc
-  DEPS absl::synchronization absl::flat_hash_map absl::time spdlog::spdlog tl::expected leveldb::leveldb
+          syslog_sink.cc retry.cc cancellation.cc sha256.cc calendar.cc units.cc
+  DEPS absl::synchronization absl::flat_hash_map absl::strings absl::time spdlog::spdlog tl::expected leveldb::leveldb
        tomlplusplus::tomlplusplus PkgConfig::ISAL OpenSSL::Crypto Threads::Threads)
 # A simulator links its own time, waits and threads in place of these: each has to be an object of its own.
 set_source_files_properties(await.cc system_clock.cc thread.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -7,6 +7,8 @@
 #include <set>
 #include <utility>
 
+#include "common/units.h"
+
 namespace cairn {
 
 namespace {
@@ -115,6 +117,20 @@ int64_t ConfigReader::Integer(std::string_view key, int64_t fallback, int64_t le
   const auto* value = node->as_integer();
   if (value != nullptr && value->get() >= least && value->get() <= most) return value->get();
   state_->WrongType(*node, key, fmt::format("a whole number from {} to {}", least, most));
+  return fallback;
+}
+
+int64_t ConfigReader::Size(std::string_view key, int64_t fallback, int64_t least, int64_t most) {
+  const toml::node* node = state_->Find(key);
+  if (node == nullptr || !node->is_string()) return Integer(key, fallback, least, most);
+  const Result<uint64_t> size = ParseSize(node->as_string()->get());
+  if (!size) {
+    Refuse(key, fmt::format("'{}': {}", key, size.error().message()));
+    return fallback;
+  }
+  const auto bytes = static_cast<int64_t>(*size);
+  if (bytes >= least && bytes <= most) return bytes;
+  state_->WrongType(*node, key, fmt::format("a size from {} to {} bytes", least, most));
   return fallback;
 }
 

@@ -27,6 +27,8 @@ class ConfigReader {
   std::string String(std::string_view key, std::string_view fallback);
   std::string RequiredString(std::string_view key);
   int64_t Integer(std::string_view key, int64_t fallback, int64_t least, int64_t most);
+  // A number of bytes, or a string such as "16MiB".
+  int64_t Size(std::string_view key, int64_t fallback, int64_t least, int64_t most);
   bool Boolean(std::string_view key, bool fallback);
   std::vector<std::string> Strings(std::string_view key);
 

@@ -30,6 +30,7 @@ enum class ConfigType {
   kPath,
   kLogLevel,
   kNumber,
+  kSize,
   kAddress,
   kAddressOrOff,
   kAddresses,

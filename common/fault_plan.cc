@@ -4,6 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "common/units.h"
+
 namespace cairn {
 
 namespace {
@@ -36,22 +38,6 @@ bool ParseNumber(std::string_view text, uint32_t& out) {
   return error == std::errc() && end == text.data() + text.size();
 }
 
-bool ParseDuration(std::string_view text, std::chrono::milliseconds& out) {
-  uint32_t unit_ms = 1;
-  if (text.ends_with("ms")) {
-    text.remove_suffix(2);
-  } else if (text.ends_with("s")) {
-    text.remove_suffix(1);
-    unit_ms = 1000;
-  } else {
-    return false;
-  }
-  uint32_t count = 0;
-  if (!ParseNumber(text, count)) return false;
-  out = std::chrono::milliseconds(uint64_t{count} * unit_ms);
-  return true;
-}
-
 // Cuts the first word off `line`.
 std::string_view NextWord(std::string_view& line) {
   line.remove_prefix(std::min(line.find_first_not_of(" \t\r"), line.size()));
@@ -64,7 +50,10 @@ bool ParseKind(std::string_view word, FaultRule& rule) {
   std::string_view name = word.substr(0, word.find('='));
   if (!Lookup(kKinds, name, rule.kind)) return false;
   if (rule.kind != FaultKind::kDelay) return name.size() == word.size();
-  return name.size() < word.size() && ParseDuration(word.substr(name.size() + 1), rule.delay);
+  if (name.size() == word.size()) return false;
+  const auto delay = ParseMilliseconds(word.substr(name.size() + 1), BareNumber::kRefused);
+  if (delay) rule.delay = *delay;
+  return delay.has_value();
 }
 
 bool ParseSetting(std::string_view word, FaultRule& rule) {

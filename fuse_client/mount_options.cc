@@ -10,6 +10,7 @@
 
 #include "common/mount_table.h"
 #include "common/printable.h"
+#include "common/units.h"
 #include "rpc/address.h"
 
 namespace cairn {
@@ -68,23 +69,15 @@ bool ApplyToKernel(std::vector<std::string>& words, std::string_view word) {
   return false;
 }
 
-// "60", "60s", "500ms", "2m".
-std::optional<Duration> ParseDuration(std::string_view text) {
-  int64_t count = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (error != std::errc() || count < 0 || count > 1'000'000) return std::nullopt;
-  std::string_view unit(end, static_cast<size_t>(text.data() + text.size() - end));
-  if (unit.empty() || unit == "s") return std::chrono::seconds(count);
-  if (unit == "ms") return std::chrono::milliseconds(count);
-  if (unit == "m") return std::chrono::minutes(count);
-  return std::nullopt;
+Status InvalidMountValue(std::string_view name, std::string_view value, std::string_view cause) {
+  return Status::Error(ErrorCode::kInvalidArgument, "{}={}: {}", name, Printable(value), cause);
 }
 
 Status SetTimeout(MountArguments& arguments, std::string_view value) {
-  std::optional<Duration> timeout = ParseDuration(value);
-  if (!timeout.has_value() || *timeout < std::chrono::seconds(1)) {
-    return Status::Error(ErrorCode::kInvalidArgument,
-                         "timeout={} is not a time of a second or more (60s, 2m)", value);
+  const auto timeout = ParseMilliseconds(value, BareNumber::kSeconds);
+  if (!timeout) return InvalidMountValue("timeout", value, timeout.error().message());
+  if (*timeout < std::chrono::seconds(1) || *timeout > std::chrono::days(730)) {
+    return InvalidMountValue("timeout", value, "must be from 1 second to 2 years");
   }
   arguments.mount.timeout = *timeout;
   return OkStatus();
@@ -102,8 +95,8 @@ Status SetSync(MountArguments& arguments, std::string_view value) {
 
 Status SetConsistency(Consistency& consistency, std::string_view value) {
   constexpr std::string_view kBounded = "bounded:";
-  const std::optional<Duration> bound =
-      value.starts_with(kBounded) ? ParseDuration(value.substr(kBounded.size())) : std::nullopt;
+  const auto bound = ParseMilliseconds(
+      value.starts_with(kBounded) ? value.substr(kBounded.size()) : "", BareNumber::kSeconds);
   if (bound && *bound >= std::chrono::seconds(1) && *bound <= std::chrono::hours(1)) {
     consistency.level = Consistency::kBounded;
     consistency.bound = *bound;
@@ -152,23 +145,12 @@ Status SetMetrics(MountArguments& arguments, std::string_view value) {
   return OkStatus();
 }
 
-// "65536", "512K", "64M", "1G".
-std::optional<uint64_t> ParseByteCount(std::string_view text) {
-  uint32_t count = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (error != std::errc()) return std::nullopt;
-  std::string_view unit(end, static_cast<size_t>(text.data() + text.size() - end));
-  if (unit.empty()) return count;
-  const size_t power = std::string_view("KMG").find(static_cast<char>(unit[0] & ~0x20));
-  unit.remove_prefix(1);
-  if (power == std::string_view::npos || (!unit.empty() && unit != "iB")) return std::nullopt;
-  return uint64_t{count} << (10 * (power + 1));
-}
-
 Status SetByteCount(std::optional<uint64_t>& bytes, std::string_view name, std::string_view value,
                     uint64_t min_mib, uint64_t max_mib) {
-  bytes = ParseByteCount(value);
-  if (bytes && *bytes >= min_mib << 20 && *bytes <= max_mib << 20) return OkStatus();
+  const Result<uint64_t> size = ParseSize(value);
+  bytes = size ? std::optional(*size) : std::nullopt;
+  if (!bytes) return InvalidMountValue(name, value, size.error().message());
+  if (*bytes >= min_mib << 20 && *bytes <= max_mib << 20) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument, "{}={} is not a size from {}M to {}M", name,
                        value, min_mib, max_mib);
 }

@@ -105,6 +105,9 @@ Status CheckConfigText(const ConfigKey& key, const std::string& text) {
 ConfigValue ReadConfigValue(ConfigReader& reader, const ConfigKey& key) {
   if (key.type == ConfigType::kDirectories) return ReadDirectories(reader);
   if (key.type == ConfigType::kAddresses) return ReadAddresses(reader, key);
+  if (key.type == ConfigType::kSize) {
+    return reader.Size(key.name, std::get<int64_t>(key.fallback), key.least, key.most);
+  }
   if (key.type == ConfigType::kNumber) {
     return reader.Integer(key.name, std::get<int64_t>(key.fallback), key.least, key.most);
   }

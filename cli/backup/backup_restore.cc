@@ -10,6 +10,7 @@
 #include "cli/output/progress_report.h"
 #include "cli/setup/cluster_birth.h"
 #include "cli/tls/certificates.h"
+#include "cli/usage.h"
 #include "cli/verb.h"
 #include "common/cluster_version.h"
 #include "common/hash.h"
@@ -300,6 +301,7 @@ void AddBackupRestoreVerb(CLI::App& backup, Action& chosen) {
   verb.add_option("--meta", options->meta, "All metaservers: HOST[:FRAMES_PORT[/GRPC_PORT]],...")
       ->required();
   verb.add_option("--timeout", options->wait_seconds, "Seconds to wait for the chunkservers")
+      ->transform(DurationAsNumber())
       ->check(CLI::Range(0, 86400))
       ->capture_default_str();
   verb.add_option("--tls-dir", options->cluster.tls_directory,

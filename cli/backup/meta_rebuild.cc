@@ -7,6 +7,7 @@
 #include "cli/backup/exported_directory.h"
 #include "cli/output/progress_report.h"
 #include "cli/output/quantities.h"
+#include "cli/usage.h"
 #include "cli/verb.h"
 #include "common/cluster_version.h"
 #include "common/printable.h"
@@ -294,6 +295,7 @@ void AddMetaRebuildVerb(CLI::App& meta, Action& chosen) {
       ->delimiter(',')
       ->needs(group);
   verb.add_option("--timeout", restore.wait_seconds, "Seconds to wait for the chunkservers")
+      ->transform(DurationAsNumber())
       ->check(CLI::Range(0, 86400))
       ->capture_default_str();
   verb.add_option("--tls-dir", restore.cluster.tls_directory,

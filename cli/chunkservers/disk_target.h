@@ -15,6 +15,7 @@ namespace cairn {
 struct DiskTarget {
   bool one_disk = false;
   uint32_t id = 0;
+  std::string argument{};  // A server's number or host as typed, from which `id` is resolved.
 
   std::string name() const;  // "server 3", "disk 4"
 };

@@ -9,6 +9,7 @@
 #include "cli/output/interruption.h"
 #include "cli/output/progress_line.h"
 #include "cli/repair/repair_text.h"
+#include "cli/usage.h"
 #include "common/backoff.h"
 
 namespace cairn {
@@ -147,6 +148,7 @@ void AddDrainOptions(CLI::App& verb, DrainOptions& options) {
   AddClusterOptions(verb, options.cluster);
   CLI::Option* wait = verb.add_flag("--wait", options.wait, "Until it is empty, with progress");
   verb.add_option("--timeout", options.timeout_s, "Seconds to wait; as long as it takes otherwise")
+      ->transform(DurationAsNumber())
       ->needs(wait)
       ->check(CLI::Range(1, 31536000));
 }

@@ -1,4 +1,5 @@
 #include "cli/chunkservers/drain.h"
+#include "cli/connection/server_argument.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -10,7 +11,11 @@ void AddServerDrainVerb(CLI::App& server, Action& chosen) {
   AddDrainOptions(verb, *options);
   AddServerArgument(verb, options->target);
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return Drain(*options, console); };
+    chosen = [options](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(options->target.id,
+                       ResolveChunkserver(options->cluster, options->target.argument));
+      return Drain(*options, console);
+    };
   });
 }
 

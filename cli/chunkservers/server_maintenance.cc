@@ -1,6 +1,8 @@
 #include "cli/chunkservers/chunkservers.h"
+#include "cli/connection/server_argument.h"
 #include "cli/output/quantities.h"
 #include "cli/verb.h"
+#include "common/units.h"
 
 namespace cairn {
 
@@ -39,7 +41,11 @@ void AddServerMaintenanceVerb(CLI::App& server, Action& chosen) {
   AddServerArgument(verb, options->server);
   verb.add_option("--for", options->time, "How long: 90s, 30m, 2h, 1d; at most 30d")->required();
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return Maintain(*options, console); };
+    chosen = [options](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(options->server.id,
+                       ResolveChunkserver(options->cluster, options->server.argument));
+      return Maintain(*options, console);
+    };
   });
 }
 

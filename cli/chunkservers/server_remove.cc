@@ -1,4 +1,5 @@
 #include "cli/chunkservers/remove_disks.h"
+#include "cli/connection/server_argument.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -12,7 +13,11 @@ void AddServerRemoveVerb(CLI::App& server, Action& chosen) {
   AddRemovalOptions(verb, *removal);
   removal->hint = "its process may be stopped";
   verb.callback([&chosen, removal] {
-    chosen = [removal](const Console& console) { return RemoveDisks(*removal, console); };
+    chosen = [removal](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(removal->target.id,
+                       ResolveChunkserver(removal->cluster, removal->target.argument));
+      return RemoveDisks(*removal, console);
+    };
   });
 }
 

@@ -3,6 +3,7 @@
 #include "cli/chunkservers/chunkserver_view.h"
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/chunkservers/disk_table.h"
+#include "cli/connection/server_argument.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -70,7 +71,11 @@ void AddServerShowVerb(CLI::App& server, Action& chosen) {
   AddClusterOptions(verb, options->cluster);
   AddServerArgument(verb, options->server);
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return ShowServer(*options, console); };
+    chosen = [options](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(options->server.id,
+                       ResolveChunkserver(options->cluster, options->server.argument));
+      return ShowServer(*options, console);
+    };
   });
 }
 

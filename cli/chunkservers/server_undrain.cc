@@ -1,4 +1,5 @@
 #include "cli/chunkservers/chunkservers.h"
+#include "cli/connection/server_argument.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -11,7 +12,8 @@ void AddServerUndrainVerb(CLI::App& server, Action& chosen) {
   AddClusterOptions(verb, *options);
   AddServerArgument(verb, *target);
   verb.callback([&chosen, options, target] {
-    chosen = [options, target](const Console& console) {
+    chosen = [options, target](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(target->id, ResolveChunkserver(*options, target->argument));
       return ChangeServer(*options, *target, BackInService(), "is in service", console);
     };
   });

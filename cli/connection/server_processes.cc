@@ -2,7 +2,9 @@
 
 #include <map>
 
+#include "absl/strings/match.h"
 #include "cli/chunkservers/chunkservers.h"
+#include "common/printable.h"
 #include "rpc/hello.h"
 
 namespace cairn {
@@ -22,7 +24,7 @@ Result<ServerProcesses> ServerProcesses::Fetch(const ClusterOptions& options) {
   for (const v1::MetaserverInfo& member : answers.best().says.members()) {
     servers.all_.push_back({fmt::format("meta{}", member.server()),
                             ChooseAddress(member.address().frames(), /*allow_unix=*/false),
-                            ServerId()});
+                            ServerId(), member.server()});
   }
   std::map<uint32_t, const v1::ChunkserverStatus*> one_disk_each;
   for (const v1::ChunkserverStatus& disk : status.chunkservers()) {
@@ -32,7 +34,7 @@ Result<ServerProcesses> ServerProcesses::Fetch(const ClusterOptions& options) {
   for (const auto& [id, disk] : one_disk_each) {
     servers.all_.push_back({fmt::format("chunk{}", id),
                             ChooseAddress(disk->frames(), /*allow_unix=*/false),
-                            ServerId(disk->server())});
+                            ServerId(disk->server()), id});
   }
 
   ChannelOptions channels;
@@ -51,11 +53,32 @@ Result<ServerProcess> ServerProcesses::Find(const std::string& name) const {
     if (server.name == name) return server;
     names.push_back(server.name);
   }
+  const std::vector<ServerProcess> on_host = OnHost(name);
+  if (on_host.size() == 1 && knows_chunkservers_) return on_host.front();
+  if (on_host.size() > 1) {
+    names.clear();
+    for (const ServerProcess& server : on_host) names.push_back(server.name);
+    return Fail(ErrorCode::kInvalidArgument, "host '{}' has several servers; specify one of {}",
+                Printable(name), fmt::join(names, ", "));
+  }
   if (!knows_chunkservers_ && name.starts_with("chunk")) {
     return Fail(ErrorCode::kUnavailable, "no metaserver leads, and only a leader knows {}", name);
   }
   return Fail(ErrorCode::kNotFound, "there is no server {}; there are {}", name,
               fmt::join(names, ", "));
+}
+
+std::vector<ServerProcess> ServerProcesses::OnHost(const std::string& host) const {
+  std::vector<ServerProcess> found;
+  for (const ServerProcess& server : all_) {
+    const std::string& full = server.address.host;
+    const bool is_name = full.find_first_not_of("0123456789.") != std::string::npos;
+    if (absl::EqualsIgnoreCase(host, full) || host == server.address.ToString() ||
+        (is_name && absl::StartsWithIgnoreCase(full, host + "."))) {
+      found.push_back(server);
+    }
+  }
+  return found;
 }
 
 }  // namespace cairn

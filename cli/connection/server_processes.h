@@ -14,6 +14,7 @@ struct ServerProcess {
   std::string name;  // "meta1" or "chunk2", with the id that `meta ls` or `server ls` shows.
   Address address;
   ServerId disk;  // A chunkserver is reached through one of its disks.
+  uint32_t id = 0;
 };
 
 // Confined to one thread.
@@ -24,8 +25,11 @@ class ServerProcesses {
 
   const std::vector<ServerProcess>& all() const { return all_; }
   bool knows_chunkservers() const { return knows_chunkservers_; }
-  // kNotFound lists the names that there are.
+  // Takes a name such as "meta1", or a host with one server. kNotFound lists the names that there
+  // are.
   Result<ServerProcess> Find(const std::string& name) const;
+  // Takes HOST, HOST:PORT, or a host name without its domain.
+  std::vector<ServerProcess> OnHost(const std::string& host) const;
 
   template <typename Response>
   Result<Response> Call(const ServerProcess& server, v1::Method method,

@@ -8,6 +8,7 @@
 #include "cli/mounts/mount_sync.h"
 #include "cli/verb.h"
 #include "common/printable.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -36,10 +37,11 @@ ExitCode PrintFrozenState(const FreezeOptions& options, const v1::StepResult& to
                {"notice_seconds", top.seconds()}},
               console);
   } else if (top.is_thawing()) {
-    console.out << fmt::format("{} is thawing, and can be changed within {} s.\n", path,
-                               top.seconds() + kThawMarginSeconds);
+    console.out << fmt::format("{} is thawing, and can be changed within {}.\n", path,
+                               DurationInWords(top.seconds() + kThawMarginSeconds));
   } else if (top.is_frozen()) {
-    console.out << fmt::format("{} is frozen, with a notice of {} s.\n", path, top.seconds());
+    console.out << fmt::format("{} is frozen, with a notice of {}.\n", path,
+                               DurationInWords(top.seconds()));
   } else {
     console.out << fmt::format("{} can be changed again.\n", path);
   }
@@ -79,8 +81,8 @@ Result<ExitCode> RunThawVerb(const FreezeOptions& options, const Console& consol
   ASSIGN_OR_RETURN(v1::StepResult top, caller.Run(StepAt(v1::Step::THAW, "")));
   if (options.no_wait) return PrintFrozenState(options, top, console);
   const std::chrono::seconds wait(top.seconds() + kThawMarginSeconds);
-  console.err << fmt::format("cairn: waiting up to {} s, until no mount relies on the freeze\n",
-                             wait.count());
+  console.err << fmt::format("cairn: waiting up to {}, until no mount relies on the freeze\n",
+                             DurationInWords(static_cast<uint64_t>(wait.count())));
   // Each new leader begins the wait again.
   const Deadline deadline = Deadline::After(3 * wait + std::chrono::minutes(1));
   while (top.is_thawing()) {

@@ -137,7 +137,8 @@ Result<v1::TransactRequest> PlanPut(const PutOptions& options) {
       StepAt(options.renew ? v1::Step::KEEP : v1::Step::PUT, options.path);
   step.set_is_sequential(options.sequential);
   if (options.ttl) {
-    ASSIGN_OR_RETURN(const uint32_t seconds, ParseStepSeconds(*options.ttl, options.renew ? 0 : 1));
+    ASSIGN_OR_RETURN(const uint32_t seconds,
+                     ParseStepSeconds(*options.ttl, options.renew ? 0 : 1, BareNumber::kRefused));
     step.set_seconds(seconds);
   }
   if (options.mode) {

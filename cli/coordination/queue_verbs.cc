@@ -8,6 +8,7 @@
 #include "cli/coordination/transaction_text.h"
 #include "cli/verb.h"
 #include "common/printable.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -83,9 +84,10 @@ Result<ExitCode> RunQueueCreate(const QueueOptions& options, const Console& cons
   if (options.json) {
     PrintJson(QueueJson(options.path, queue), console);
   } else {
-    console.out << fmt::format(
-        "{} is a queue. A job has {} of up to {} s.\n", Printable(options.path),
-        CountText(queue.settings().attempts(), "attempt"), queue.settings().timeout_seconds());
+    console.out << fmt::format("{} is a queue. A job has {} of up to {}.\n",
+                               Printable(options.path),
+                               CountText(queue.settings().attempts(), "attempt"),
+                               DurationInWords(queue.settings().timeout_seconds()));
   }
   return ExitCode::kOk;
 }

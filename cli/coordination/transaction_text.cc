@@ -9,8 +9,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "cli/output/quantities.h"
 #include "common/printable.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -165,7 +165,8 @@ Status ReadStep(JsonFields& fields, v1::TransactRequest& request) {
   }
   if (kind == v1::Step::KEEP || (is_put && fields.Has("ttl"))) {
     ASSIGN_OR_RETURN(const std::string ttl, fields.TakeText("ttl"));
-    ASSIGN_OR_RETURN(const uint32_t seconds, ParseStepSeconds(ttl, is_put ? 1 : 0));
+    ASSIGN_OR_RETURN(const uint32_t seconds,
+                     ParseStepSeconds(ttl, is_put ? 1 : 0, BareNumber::kRefused));
     step.set_seconds(seconds);
   }
   return OkStatus();
@@ -228,9 +229,8 @@ Result<uint64_t> ParseLockToken(std::string_view text) {
   return Fail(ErrorCode::kInvalidArgument, "{} is no token of a lock", QuotedValue(text));
 }
 
-Result<uint32_t> ParseStepSeconds(std::string_view text, uint32_t least) {
-  ASSIGN_OR_RETURN(const std::chrono::seconds time,
-                   ParseDuration(Printable(text, kLongestQuotedValue)));
+Result<uint32_t> ParseStepSeconds(std::string_view text, uint32_t least, BareNumber bare) {
+  ASSIGN_OR_RETURN(const std::chrono::seconds time, ParseDuration(text, bare));
   if (time.count() >= least && time.count() <= UINT32_MAX)
     return static_cast<uint32_t>(time.count());
   return Fail(ErrorCode::kInvalidArgument, "{} is too {} a time", QuotedValue(text),

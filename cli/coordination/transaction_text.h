@@ -7,6 +7,7 @@
 
 #include "cairn/v1/transaction.pb.h"
 #include "common/status.h"
+#include "common/units.h"
 
 namespace cairn {
 
@@ -20,6 +21,7 @@ Result<v1::TransactRequest> ParseTransaction(std::string_view text);
 Result<uint32_t> ParseFileMode(std::string_view text);
 Result<uint64_t> ParseLockToken(std::string_view text);
 // Returns the seconds of a duration such as "90s", which must be at least `least`.
-Result<uint32_t> ParseStepSeconds(std::string_view text, uint32_t least = 1);
+Result<uint32_t> ParseStepSeconds(std::string_view text, uint32_t least = 1,
+                                  BareNumber bare = BareNumber::kSeconds);
 
 }  // namespace cairn

@@ -7,6 +7,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "cli/connection/admin_client.h"
+#include "cli/files/each_path.h"
 #include "cli/files/kept_sums.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
@@ -21,6 +22,7 @@ constexpr Duration kTreePageTime = std::chrono::seconds(60);
 struct DuOptions {
   ClusterOptions cluster;
   std::string path = ".";
+  std::vector<std::string> more_paths;
   bool summarize = false;
   bool allocated = false;
   bool walk = false;
@@ -96,21 +98,21 @@ Result<TreeSizes> FetchTreeSizes(const DuOptions& options, uint64_t top, const C
   return sizes;
 }
 
-void PrintTreeSizes(const DuOptions& options, const TreeSizes& sizes, const Console& console) {
+void ReportTreeSizes(const DuOptions& options, const TreeSizes& sizes, Table& table,
+                     const Console& console) {
   std::vector<std::pair<std::string, TreeSize>> rows;
   if (!options.summarize) rows.assign(sizes.subdirectories.begin(), sizes.subdirectories.end());
   std::stable_sort(rows.begin(), rows.end(), [&](const auto& a, const auto& b) {
     return a.second.Shown(options.allocated) > b.second.Shown(options.allocated);
   });
   const std::string prefix = options.path.ends_with('/') ? options.path : options.path + "/";
-  Table table({options.allocated ? "ALLOCATED" : "SIZE", "FILES", "DIRECTORIES", "PATH"});
   Json subdirectories = Json::array();
   for (const auto& [name, size] : rows) {
     table.Add(size.Row(prefix + name, options.allocated));
     subdirectories.push_back(size.JsonFields(prefix + name));
   }
   table.Add(sizes.total.Row(options.path, options.allocated));
-  if (!options.cluster.json) return table.Print(console);
+  if (!options.cluster.json) return;
   Json tree = sizes.total.JsonFields(options.path);
   tree["subdirectories"] = subdirectories;
   PrintJson(tree, console);
@@ -140,7 +142,7 @@ Result<TreeSizes> FetchSizes(DuOptions options, const LocalFile& top, const Cons
   return FetchTreeSizes(options, top.inode, console);
 }
 
-Result<ExitCode> RunDu(const DuOptions& options, const Console& console) {
+Result<ExitCode> MeasureDuPath(const DuOptions& options, Table& table, const Console& console) {
   ASSIGN_OR_RETURN(const LocalFile top, FindLocalFile(options.path));
   RETURN_IF_ERROR(CheckDirectory(options.path, top));
   if (options.users || options.groups) {
@@ -150,8 +152,17 @@ Result<ExitCode> RunDu(const DuOptions& options, const Console& console) {
     return ExitCode::kOk;
   }
   ASSIGN_OR_RETURN(const TreeSizes sizes, FetchSizes(options, top, console));
-  PrintTreeSizes(options, sizes, console);
+  ReportTreeSizes(options, sizes, table, console);
   return ExitCode::kOk;
+}
+
+Result<ExitCode> RunDu(DuOptions options, const Console& console) {
+  Table table({options.allocated ? "ALLOCATED" : "SIZE", "FILES", "DIRECTORIES", "PATH"});
+  Result<ExitCode> result =
+      RunOnEachPath(options.path, options.more_paths, options.cluster.json, console,
+                    [&] { return MeasureDuPath(options, table, console); });
+  if (!options.cluster.json && !table.empty()) table.Print(console);
+  return result;
 }
 
 }  // namespace
@@ -163,6 +174,7 @@ void AddDuVerb(CLI::App& app, Action& chosen) {
       "ALLOCATED is what one copy takes. A file with several names counts once, at one of them.");
   auto options = std::make_shared<DuOptions>();
   verb.add_option("directory", options->path, "A directory below a mount")->capture_default_str();
+  verb.add_option("more", options->more_paths, "Additional paths");
   AddClusterOptions(verb, options->cluster);
   verb.add_flag("-s,--summarize", options->summarize, "Only the total");
   CLI::Option* walk = verb.add_flag("--walk", options->walk,

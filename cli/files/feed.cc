@@ -2,8 +2,8 @@
 #include <optional>
 
 #include "cli/connection/admin_client.h"
-#include "cli/output/quantities.h"
 #include "cli/verb.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -17,6 +17,7 @@ Result<v1::FeedStatus> AskForFeed(const FeedOptions& options) {
   v1::SetFeedRequest set;
   if (options.keep && *options.keep != "default") {
     ASSIGN_OR_RETURN(const uint64_t bytes, ParseSize(*options.keep));
+    if (bytes == 0) return Fail(ErrorCode::kInvalidArgument, "--keep must be from 1M to 64G");
     set.set_limit_bytes(bytes);
   }
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));

@@ -4,12 +4,13 @@
 #include <set>
 
 #include "cli/connection/admin_client.h"
+#include "cli/files/each_path.h"
 #include "cli/files/local_file.h"
 #include "cli/files/subdirectories.h"
 #include "cli/output/progress_report.h"
-#include "cli/output/quantities.h"
 #include "cli/verb.h"
 #include "common/ids.h"
+#include "common/units.h"
 
 namespace cairn {
 
@@ -20,6 +21,7 @@ constexpr Duration kSubdirectoryLookTime = std::chrono::seconds(2);
 struct LayoutSetOptions {
   ClusterOptions cluster;
   std::string path;
+  std::vector<std::string> more_paths;
   uint32_t copies = 0;
   std::string chunk_size;
   bool inherit = false;
@@ -35,11 +37,7 @@ struct SubdirectoryLayouts {
 };
 
 Result<uint32_t> ParseChunkSize(const std::string& text) {
-  const uint64_t bytes = ParseSize(text).value_or(0);
-  if (bytes == 0) {
-    return Fail(ErrorCode::kInvalidArgument,
-                "--chunk-size: '{}' is no size of a chunk; give 1M, 2M, 4M ... 64M", text);
-  }
+  ASSIGN_OR_RETURN(const uint64_t bytes, ParseSize(text));
   const bool power_of_two = (bytes & (bytes - 1)) == 0;
   if (power_of_two && bytes >= kMinChunkSize && bytes <= kMaxChunkSize) {
     return static_cast<uint32_t>(bytes);
@@ -192,13 +190,17 @@ void AddLayoutSetVerb(CLI::App& layout, Action& chosen) {
   auto options = std::make_shared<LayoutSetOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("directory", options->path, "A local path below a mount")->required();
+  verb.add_option("more", options->more_paths, "Additional paths");
   verb.add_option("--copies", options->copies, "Copies of each chunk")
       ->check(NumberOf("number of copies; give 1 or more"));
   verb.add_option("--chunk-size", options->chunk_size, "1M, 2M, 4M ... 64M");
   verb.add_flag("--inherit", options->inherit, "Back to what the cluster gives");
   verb.add_flag("-R,--recursive", options->recursive, "Also for all directories below it");
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return SetLayout(*options, console); };
+    chosen = [options](const Console& console) {
+      return RunOnEachPath(options->path, options->more_paths, options->cluster.json, console,
+                           [&] { return SetLayout(*options, console); });
+    };
   });
 }
 

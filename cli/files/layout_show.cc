@@ -1,3 +1,4 @@
+#include "cli/files/each_path.h"
 #include "cli/files/mount_caller.h"
 #include "cli/verb.h"
 
@@ -7,6 +8,7 @@ namespace {
 struct LayoutShowOptions {
   ClusterOptions cluster;
   std::string path = ".";
+  std::vector<std::string> more_paths;
 };
 
 Result<ExitCode> ShowLayout(const LayoutShowOptions& options, const Console& console) {
@@ -32,8 +34,12 @@ void AddLayoutShowVerb(CLI::App& layout, Action& chosen) {
   auto options = std::make_shared<LayoutShowOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("directory", options->path, "A local path below a mount")->capture_default_str();
+  verb.add_option("more", options->more_paths, "Additional paths");
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return ShowLayout(*options, console); };
+    chosen = [options](const Console& console) {
+      return RunOnEachPath(options->path, options->more_paths, options->cluster.json, console,
+                           [&] { return ShowLayout(*options, console); });
+    };
   });
 }
 

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "cli/files/each_path.h"
 #include "cli/files/frozen_trees.h"
 #include "cli/files/mount_caller.h"
 #include "cli/verb.h"
@@ -12,6 +13,7 @@ namespace {
 struct WhereOptions {
   ClusterOptions cluster;
   std::string path;
+  std::vector<std::string> more_paths;
 };
 
 const char* MemberStateName(v1::MemberState state) {
@@ -73,8 +75,12 @@ void AddWhereVerb(CLI::App& app, Action& chosen) {
   auto options = std::make_shared<WhereOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("path", options->path, "A local path below a mount")->required();
+  verb.add_option("more", options->more_paths, "Additional paths");
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return Where(*options, console); };
+    chosen = [options](const Console& console) {
+      return RunOnEachPath(options->path, options->more_paths, options->cluster.json, console,
+                           [&] { return Where(*options, console); });
+    };
   });
 }
 

@@ -3,6 +3,7 @@
 #include "cli/connection/admin_client.h"
 #include "cli/connection/survey.h"
 #include "cli/output/progress_report.h"
+#include "cli/usage.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -106,6 +107,7 @@ void AddMetaAddVerb(CLI::App& meta, Action& chosen) {
   verb.add_option("--grpc", options->grpc,
                   "Its address as in its key grpc_listen; the same host unless given");
   verb.add_option("--timeout", options->timeout_s, "Seconds to wait until it votes")
+      ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
   verb.callback([&chosen, options] {

@@ -5,6 +5,7 @@
 #include "cli/connection/admin_client.h"
 #include "cli/connection/survey.h"
 #include "cli/metaservers/group_view.h"
+#include "cli/usage.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -136,6 +137,7 @@ void AddMetaHashVerb(CLI::App& meta, Action& chosen) {
   auto options = std::make_shared<HashOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("--timeout", options->timeout_s, "Seconds to wait until all have come so far")
+      ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
   verb.callback([&chosen, options] {

@@ -2,7 +2,9 @@
 #include <thread>
 
 #include "cli/connection/admin_client.h"
+#include "cli/connection/server_argument.h"
 #include "cli/connection/survey.h"
+#include "cli/usage.h"
 #include "cli/verb.h"
 #include "common/backoff.h"
 
@@ -12,6 +14,7 @@ namespace {
 
 struct RemoveOptions {
   ClusterOptions cluster;
+  std::string number_or_host;
   uint32_t server = 0;
   int timeout_s = 60;
 };
@@ -64,14 +67,19 @@ void AddMetaRemoveVerb(CLI::App& meta, Action& chosen) {
   CLI::App& verb = *meta.add_subcommand("remove", "Takes a metaserver out of the group");
   auto options = std::make_shared<RemoveOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("server", options->server, "Its id, as 'cairn meta ls' shows it")
+  verb.add_option("server", options->number_or_host, "Number or host, from 'cairn meta ls'")
       ->required()
-      ->check(ListedNumberOf("metaserver", "meta ls"));
+      ->check(ServerNumberOrHost());
   verb.add_option("--timeout", options->timeout_s, "Seconds to wait until it is out")
+      ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return Remove(*options, console); };
+    chosen = [options](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(options->server,
+                       ResolveMetaserver(options->cluster, options->number_or_host));
+      return Remove(*options, console);
+    };
   });
 }
 

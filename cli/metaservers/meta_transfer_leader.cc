@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "cli/connection/admin_client.h"
+#include "cli/connection/server_argument.h"
 #include "cli/connection/survey.h"
 #include "cli/metaservers/group_view.h"
 #include "cli/verb.h"
@@ -13,6 +14,7 @@ constexpr Duration kTransferTime = std::chrono::seconds(10);
 
 struct TransferOptions {
   ClusterOptions cluster;
+  std::string number_or_host;
   uint32_t server = 0;
   bool wait = false;
 };
@@ -85,11 +87,16 @@ void AddMetaTransferLeaderVerb(CLI::App& meta, Action& chosen) {
       *meta.add_subcommand("transfer-leader", "Hands the leadership to another metaserver");
   auto options = std::make_shared<TransferOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("server", options->server, "To which; whoever is furthest unless given")
-      ->check(ListedNumberOf("metaserver", "meta ls"));
+  verb.add_option("server", options->number_or_host,
+                  "Number or host (default: the most up to date)")
+      ->check(ServerNumberOrHost());
   verb.add_flag("--wait", options->wait, "Until another one leads");
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return Transfer(*options, console); };
+    chosen = [options](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(options->server,
+                       ResolveMetaserver(options->cluster, options->number_or_host));
+      return Transfer(*options, console);
+    };
   });
 }
 

@@ -7,6 +7,7 @@
 #include "cli/monitoring/bench_workloads.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
+#include "cli/usage.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -91,6 +92,7 @@ void AddBenchVerb(CLI::App& app, Action& chosen) {
   verb.add_option("--local", options->local, "The directory to compare it with")
       ->capture_default_str();
   verb.add_option("--seconds", options->seconds, "The time for all workloads, at most")
+      ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
   verb.add_flag("--json", options->json, "Answer in JSON");

@@ -8,6 +8,7 @@
 #include "cli/metaservers/group_view.h"
 #include "cli/output/watch.h"
 #include "cli/repair/repair_text.h"
+#include "cli/usage.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -187,6 +188,7 @@ void AddStatusVerb(CLI::App& app, Action& chosen) {
   AddClusterOptions(verb, options->cluster);
   CLI::Option* watch = verb.add_flag("--watch", options->watch, "Again and again, until Ctrl-C");
   verb.add_option("--every", options->every_s, "Seconds between two pictures")
+      ->transform(DurationAsNumber())
       ->needs(watch)
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();

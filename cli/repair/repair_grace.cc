@@ -2,9 +2,9 @@
 #include <optional>
 
 #include "cli/connection/admin_client.h"
-#include "cli/output/quantities.h"
 #include "cli/verb.h"
 #include "common/cluster_version.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -23,8 +23,8 @@ ExitCode TellGrace(const GraceOptions& options, const v1::Settings& settings,
     return ExitCode::kOk;
   }
   console.out << "the copies of a disk that is away are made anew after "
-              << (settings.has_grace_seconds() ? fmt::format("{} s", settings.grace_seconds())
-                                               : "30 s, the default")
+              << (settings.has_grace_seconds() ? DurationInWords(settings.grace_seconds())
+                                               : "30 seconds, the default")
               << "\n";
   return ExitCode::kOk;
 }

@@ -1,4 +1,5 @@
 #include "cli/connection/admin_client.h"
+#include "cli/connection/server_argument.h"
 #include "cli/verb.h"
 
 namespace cairn {
@@ -6,6 +7,7 @@ namespace cairn {
 namespace {
 struct RepairNowOptions {
   ClusterOptions cluster;
+  std::string number_or_host;
   uint32_t server = 0;
 };
 
@@ -32,10 +34,15 @@ void AddRepairNowVerb(CLI::App& repair, Action& chosen) {
       "now", "Makes the copies of servers that are down anew at once, without the grace time");
   auto options = std::make_shared<RepairNowOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("--server", options->server, "Of this one only; of all of them unless given")
-      ->check(ListedNumberOf("server", "server ls"));
+  verb.add_option("--server", options->number_or_host, "Only this chunkserver, by number or host")
+      ->type_name("SERVER")
+      ->check(ServerNumberOrHost());
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return RepairNow(*options, console); };
+    chosen = [options](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(options->server,
+                       ResolveChunkserver(options->cluster, options->number_or_host));
+      return RepairNow(*options, console);
+    };
   });
 }
 

@@ -1,6 +1,6 @@
 #include "cli/connection/admin_client.h"
-#include "cli/output/quantities.h"
 #include "cli/verb.h"
+#include "common/units.h"
 
 namespace cairn {
 
@@ -32,7 +32,10 @@ Result<ExitCode> ShowThrottle(const ThrottleOptions& options, const Console& con
 Result<ExitCode> SetThrottle(const ThrottleOptions& options, const Console& console) {
   uint64_t rate = 0;
   if (options.rate != "default") {
-    ASSIGN_OR_RETURN(rate, ParseRate(options.rate));
+    ASSIGN_OR_RETURN(rate, ParseSize(options.rate));
+    if (rate < 1024U)
+      return Fail(ErrorCode::kInvalidArgument,
+                  "the rate must be at least 1 KiB per second (examples: 512K, 50M, default)");
   }
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
   const Deadline deadline = Deadline::After(kChangeTime);

@@ -1,6 +1,6 @@
 #include "cli/connection/admin_client.h"
-#include "cli/output/quantities.h"
 #include "cli/verb.h"
+#include "common/units.h"
 
 namespace cairn {
 

@@ -6,10 +6,12 @@
 
 #include "cli/chunkservers/chunkservers.h"
 #include "cli/connection/admin_client.h"
+#include "cli/connection/server_argument.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"
 #include "cli/repair/diverged_chunks.h"
 #include "cli/repair/scrub_text.h"
+#include "cli/usage.h"
 #include "cli/verb.h"
 #include "common/backoff.h"
 
@@ -20,6 +22,7 @@ constexpr Duration kScrubLook = std::chrono::milliseconds(500);
 
 struct ScrubStartOptions {
   ClusterOptions cluster;
+  std::string number_or_host;
   uint32_t server = 0;
   bool wait = false;
   std::optional<int> timeout_s;  // none: until all is read
@@ -195,15 +198,21 @@ void AddScrubStartVerb(CLI::App& scrub, Action& chosen) {
       "start", "Reads all that is stored now, as fast as the throttle of repairs allows");
   auto options = std::make_shared<ScrubStartOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("--server", options->server, "Of this one only; of all of them unless given")
-      ->check(ListedNumberOf("server", "server ls"));
+  verb.add_option("--server", options->number_or_host, "Only this chunkserver, by number or host")
+      ->type_name("SERVER")
+      ->check(ServerNumberOrHost());
   CLI::Option* wait =
       verb.add_flag("--wait", options->wait, "Until all is read; exit code 7 if not all is whole");
   verb.add_option("--timeout", options->timeout_s, "Seconds to wait; as long as it takes otherwise")
+      ->transform(DurationAsNumber())
       ->needs(wait)
       ->check(CLI::Range(1, 31536000));
   verb.callback([&chosen, options] {
-    chosen = [options](const Console& console) { return StartScrub(*options, console); };
+    chosen = [options](const Console& console) -> Result<ExitCode> {
+      ASSIGN_OR_RETURN(options->server,
+                       ResolveChunkserver(options->cluster, options->number_or_host));
+      return StartScrub(*options, console);
+    };
   });
 }
 

@@ -9,6 +9,7 @@
 #include "cli/trash/trash_option.h"
 #include "cli/verb.h"
 #include "common/hash.h"
+#include "common/units.h"
 
 namespace cairn {
 
@@ -144,6 +145,11 @@ Result<ExitCode> Init(const InitOptions& options, const Console& console) {
     PrintJson({{"cluster_id", birth.cluster_id}}, console);
   } else {
     console.out << "cluster " << birth.cluster_id << "\n";
+    const uint64_t trash = options.trash_seconds.value_or(kCalendarDaySeconds);
+    console.out << fmt::format(
+        "Replication: {} of each chunk\nTrash retention: {}\n"
+        "Next: start the chunkservers, check 'cairn status', then run 'cairn mount'.\n",
+        CopiesText(birth.copies), trash == 0 ? "off" : DurationInWords(trash));
   }
   return ExitCode::kOk;
 }

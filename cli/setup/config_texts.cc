@@ -28,7 +28,7 @@ Json ConfigValueJson(const ConfigValue& value) {
 }
 
 std::string ConfigKeyHelp(const ConfigKey& key) {
-  if (key.type != ConfigType::kNumber) return key.help;
+  if (key.type != ConfigType::kNumber && key.type != ConfigType::kSize) return key.help;
   return fmt::format("{} The range is {} to {}.", key.help, key.least, key.most);
 }
 

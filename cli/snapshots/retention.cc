@@ -1,9 +1,7 @@
 #include "cli/snapshots/retention.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
-#include <ctime>
 #include <optional>
 
 #include "absl/strings/ascii.h"
@@ -11,44 +9,19 @@
 #include "cli/output/output.h"
 #include "common/calendar.h"
 #include "common/printable.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
 
 constexpr size_t kLongestQuotedRetention = 60;
 
-struct PeriodUnit {
-  std::string_view symbol;
-  std::string_view noun;
-  std::string_view alias;
-  uint64_t seconds;
-
-  bool IsSpelled(std::string_view word) const {
-    return word == symbol || word == alias || word == noun || word == fmt::format("{}s", noun);
-  }
-};
 constexpr uint64_t kMinuteSeconds = 60;
 constexpr uint64_t kHourSeconds = 3600;
-constexpr std::array<PeriodUnit, 7> kPeriodUnits = {
-    {{"y", "year", "yearly", kCalendarYearSeconds},
-     {"mo", "month", "monthly", kCalendarMonthSeconds},
-     {"w", "week", "weekly", kCalendarWeekSeconds},
-     {"d", "day", "daily", kCalendarDaySeconds},
-     {"h", "hour", "hourly", kHourSeconds},
-     {"m", "minute", "min", kMinuteSeconds},
-     {"s", "second", "sec", 1}}};
-
-const PeriodUnit* FindPeriodUnit(absl::string_view word) {
-  word = absl::StripAsciiWhitespace(word);
-  const auto* unit = std::ranges::find_if(kPeriodUnits, [&](const PeriodUnit& each) {
-    return each.IsSpelled({word.data(), word.size()});
-  });
-  return unit == kPeriodUnits.end() ? nullptr : unit;
-}
 
 std::string PeriodsInWords(const v1::SnapshotSchedule::Keep& keep) {
-  const auto* unit = std::ranges::find(kPeriodUnits, keep.period_seconds(), &PeriodUnit::seconds);
-  if (unit != kPeriodUnits.end()) return CountText(keep.count(), unit->noun);
+  const auto* unit = std::ranges::find(kTimeUnits, keep.period_seconds(), &TimeUnit::seconds);
+  if (unit != kTimeUnits.end()) return CountText(keep.count(), unit->noun);
   return fmt::format("{} of {}", CountText(keep.count(), "period"),
                      SnapshotIntervalText(keep.period_seconds()));
 }
@@ -57,7 +30,7 @@ std::optional<v1::SnapshotSchedule::Keep> ParsePeriods(absl::string_view text) {
   text = absl::StripAsciiWhitespace(text);
   uint32_t count = 0;
   const auto [stopped, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  const PeriodUnit* unit = FindPeriodUnit(text.substr(static_cast<size_t>(stopped - text.data())));
+  const TimeUnit* unit = FindTimeUnit({stopped, text.data() + text.size()});
   if (unit == nullptr || error != std::errc()) return std::nullopt;
   v1::SnapshotSchedule::Keep periods;
   periods.set_count(count);
@@ -91,10 +64,10 @@ Result<v1::SnapshotSchedule> ParseRetention(std::string_view text) {
 std::string RetentionText(const v1::SnapshotSchedule& schedule) {
   std::string text;
   for (const v1::SnapshotSchedule::Keep& keep : schedule.keep()) {
-    const auto* unit = std::ranges::find(kPeriodUnits, keep.period_seconds(), &PeriodUnit::seconds);
+    const auto* unit = std::ranges::find(kTimeUnits, keep.period_seconds(), &TimeUnit::seconds);
     if (!text.empty()) text += ',';
     // A program may have set any period.
-    text += unit == kPeriodUnits.end()
+    text += unit == kTimeUnits.end()
                 ? fmt::format("{}x{}", keep.count(), SnapshotIntervalText(keep.period_seconds()))
                 : fmt::format("{}{}", keep.count(), unit->symbol);
   }
@@ -102,10 +75,8 @@ std::string RetentionText(const v1::SnapshotSchedule& schedule) {
 }
 
 Result<uint64_t> ParseSnapshotInterval(std::string_view text) {
-  const std::optional<v1::SnapshotSchedule::Keep> time = ParsePeriods({text.data(), text.size()});
-  if (time && time->count() > 0) return time->count() * time->period_seconds();
-  const PeriodUnit* unit = FindPeriodUnit({text.data(), text.size()});
-  if (unit != nullptr && text != unit->symbol) return unit->seconds;
+  ASSIGN_OR_RETURN(const std::chrono::seconds time, ParseDuration(text));
+  if (time.count() > 0) return static_cast<uint64_t>(time.count());
   return Fail(ErrorCode::kInvalidArgument,
               "invalid interval '{}' (examples: 15min, 1h, daily, 1mo)",
               Printable(text, kLongestQuotedRetention));
@@ -113,18 +84,8 @@ Result<uint64_t> ParseSnapshotInterval(std::string_view text) {
 
 std::string SnapshotIntervalText(uint64_t seconds) {
   const auto* unit = std::ranges::find_if(
-      kPeriodUnits, [&](const PeriodUnit& each) { return seconds % each.seconds == 0; });
+      kTimeUnits, [&](const TimeUnit& each) { return seconds % each.seconds == 0; });
   return fmt::format("{}{}", seconds / unit->seconds, unit->symbol);
-}
-
-Result<uint32_t> ParseTimeOfDay(const std::string& text) {
-  std::tm parts{};
-  const char* end = ::strptime(text.c_str(), "%H:%M", &parts);
-  if (end == text.c_str() + text.size()) {
-    return static_cast<uint32_t>((parts.tm_hour * 60 + parts.tm_min) * 60);
-  }
-  return Fail(ErrorCode::kInvalidArgument, "invalid time of day '{}' (examples: 02:00, 23:30)",
-              Printable(text, kLongestQuotedRetention));
 }
 
 std::string TimeOfDayText(uint32_t seconds) {

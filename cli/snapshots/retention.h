@@ -19,8 +19,7 @@ std::string RetentionText(const v1::SnapshotSchedule& schedule);
 Result<uint64_t> ParseSnapshotInterval(std::string_view text);
 std::string SnapshotIntervalText(uint64_t seconds);
 
-// "02:00", in seconds.
-Result<uint32_t> ParseTimeOfDay(const std::string& text);
+// "02:00".
 std::string TimeOfDayText(uint32_t seconds);
 
 // Returns two lines that spell the rule out.

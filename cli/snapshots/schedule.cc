@@ -6,6 +6,7 @@
 #include "cli/output/quantities.h"
 #include "cli/snapshots/retention.h"
 #include "common/calendar.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {

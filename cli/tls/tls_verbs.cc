@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/usage.h"
 #include "common/printable.h"
 #include "rpc/certificate.h"
 
@@ -50,6 +51,7 @@ void AddTlsDirectoryOption(CLI::App& verb, const std::string& flag, std::string&
 
 void AddDaysOption(CLI::App& verb, int& days) {
   verb.add_option("--days", days, "Days from now until it expires")
+      ->transform(DurationAsNumber(std::chrono::days(1)))
       ->check(CLI::Range(1, kMostCertificateDays))
       ->capture_default_str();
 }

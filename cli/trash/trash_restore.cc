@@ -14,9 +14,11 @@
 #include "cli/trash/database_job.h"
 #include "cli/trash/database_servers.h"
 #include "cli/trash/journal_pairs.h"
+#include "cli/trash/trash_pages.h"
 #include "cli/trash/trash_text.h"
 #include "cli/trash/undo_run.h"
 #include "common/printable.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -53,7 +55,7 @@ Result<UndoCriteria> ParseUndoCriteria(const TrashRestoreOptions& options) {
   if (options.program) criteria.program = options.program->substr(0, kRecordedProgramBytes);
   if (options.since) {
     const auto now_ms = static_cast<uint64_t>(SystemClock().WallNow().seconds) * 1000;
-    ASSIGN_OR_RETURN(criteria.since_ms, ParseRemovalTime(*options.since, now_ms));
+    ASSIGN_OR_RETURN(criteria.since_ms, ParsePointInTime(*options.since, now_ms));
   }
   for (const std::string& id : options.ids) {
     if (id.starts_with('d')) {

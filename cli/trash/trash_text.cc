@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <ctime>
 #include <utility>
 
 #include "cli/files/change_text.h"
@@ -11,6 +10,7 @@
 #include "cli/output/output.h"
 #include "cli/output/quantities.h"
 #include "common/printable.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -27,10 +27,7 @@ std::string LocalTimeOfMs(uint64_t time_ms) {
 Result<uint32_t> ParseTrashRetention(std::string_view text) {
   if (text == "off") return 0;
   const Result<std::chrono::seconds> time = ParseDuration(text);
-  if (!time) {
-    return Fail(ErrorCode::kInvalidArgument, "'{}' is no retention: 30m, 12h, 7d or off",
-                Printable(text));
-  }
+  RETURN_IF_ERROR(time);
   if (time->count() == 0) {
     return Fail(ErrorCode::kInvalidArgument, "'{}' would keep nothing: say 'off' if you mean that",
                 text);
@@ -48,27 +45,6 @@ std::string TrashRetentionText(uint32_t seconds) {
     if (seconds % length == 0) return fmt::format("{}{}", seconds / length, unit);
   }
   return fmt::format("{}s", seconds);
-}
-
-Result<uint64_t> ParseRemovalTime(const std::string& text, uint64_t now_ms) {
-  if (const Result<std::chrono::seconds> ago = ParseDuration(text)) {
-    return now_ms - std::min(now_ms / 1000, static_cast<uint64_t>(ago->count())) * 1000;
-  }
-  for (const char* form :
-       {"%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d", "%H:%M:%S", "%H:%M"}) {
-    const auto now = static_cast<std::time_t>(now_ms / 1000);
-    std::tm parts{};
-    ::localtime_r(&now, &parts);  // A time without a date is the last such time.
-    parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
-    parts.tm_isdst = -1;
-    const char* end = ::strptime(text.c_str(), form, &parts);
-    if (end == nullptr || *end != '\0') continue;
-    if (std::tm today = parts; form[1] == 'H' && std::mktime(&today) > now) --parts.tm_mday;
-    return static_cast<uint64_t>(std::max<std::time_t>(std::mktime(&parts), 0)) * 1000;
-  }
-  return Fail(ErrorCode::kInvalidArgument,
-              "'{}' is neither a duration such as 2h, nor a time such as '2026-11-26 12:30'",
-              Printable(text));
 }
 
 std::string DeletionText(const TrashDeletion& deletion, bool with_contents) {

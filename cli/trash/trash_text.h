@@ -16,10 +16,6 @@ Result<uint32_t> ParseTrashRetention(std::string_view text);
 // "7d", "90m", "off".
 std::string TrashRetentionText(uint32_t seconds);
 
-// Takes a duration before `now_ms`, or a local time such as "2026-11-26 12:30". Returns
-// milliseconds since 1970.
-Result<uint64_t> ParseRemovalTime(const std::string& text, uint64_t now_ms);
-
 // "d3fa92c1b0: 2026-11-26 12:30:05, ada, rm, 14 files". `with_contents` adds the names that were
 // removed below its directories, for a listing that lacks them.
 std::string DeletionText(const TrashDeletion& deletion, bool with_contents = false);

@@ -8,18 +8,20 @@
 #include <optional>
 #include <string>
 
+#include "cli/files/each_path.h"
 #include "cli/output/progress_report.h"
-#include "cli/output/quantities.h"
 #include "cli/trash/trash_pages.h"
 #include "cli/trash/trash_text.h"
 #include "cli/verb.h"
 #include "common/printable.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
 
 struct TrashOptions {
   std::string directory = ".";
+  std::vector<std::string> more_paths;
   bool recursive = false;
   std::optional<std::string> older;
   std::string keep;
@@ -190,6 +192,24 @@ Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& conso
   return code;
 }
 
+Result<ExitCode> RunTrashShow(const TrashOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(options.directory));
+  v1::ListTrashRequest request;
+  request.set_name("-");  // Any name keeps the listing short; only the setting is needed.
+  v1::ListTrashResponse last;
+  RETURN_IF_ERROR(
+      FetchTrashPages(mount, request, [&](const v1::ListTrashResponse& page) { last = page; }));
+  if (options.json) {
+    PrintJson({{"keep_seconds", last.keep_seconds()}, {"suspended", last.is_suspended()}}, console);
+    return ExitCode::kOk;
+  }
+  console.out << fmt::format(
+      "{}: trash retention is {}{}\n", Printable(options.directory),
+      last.keep_seconds() == 0 ? "off" : DurationInWords(last.keep_seconds()),
+      last.is_suspended() ? " (suspended: the leader's disk is nearly full)" : "");
+  return ExitCode::kOk;
+}
+
 Result<ExitCode> RunTrashSet(const TrashOptions& options, const Console& console) {
   v1::SetTrashRequest request;
   if (options.keep != "inherit") {
@@ -217,7 +237,10 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
     CLI::App& verb = *group.add_subcommand(name, help);
     verb.callback([&chosen, options, run] {
-      chosen = [options, run](const Console& console) { return run(*options, console); };
+      chosen = [options, run](const Console& console) {
+        return RunOnEachPath(options->directory, options->more_paths, options->json, console,
+                             [&] { return run(*options, console); });
+      };
     });
     return verb;
   };
@@ -225,6 +248,9 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
   AddTrashRestoreVerb(group, chosen);
   CLI::App& empty = add("empty", "Remove for good what the trash has of a path", RunTrashEmpty);
   CLI::App& set = add("set", "Say for how long removals from a tree are kept", RunTrashSet);
+  CLI::App& show = add("show", "Show the trash retention of a directory", RunTrashShow);
+  show.add_option("directory", options->directory, "A directory below a mount")
+      ->capture_default_str();
   for (CLI::App* verb : {&list, &empty}) {
     verb->add_option("directory", options->directory, "It lies below a mount, or did so")
         ->capture_default_str();
@@ -240,7 +266,10 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
   empty.footer("It includes all subdirectories. Check with 'cairn trash ls -r' first.");
   set.footer(
       "It holds for later removals, also in all directories below that have no own setting.");
-  for (CLI::App* verb : {&empty, &set}) verb->add_flag("--json", options->json, "Answer in JSON");
+  for (CLI::App* verb : {&list, &set, &show})
+    verb->add_option("more", options->more_paths, "Additional paths");
+  for (CLI::App* verb : {&empty, &set, &show})
+    verb->add_flag("--json", options->json, "Answer in JSON");
 }
 
 }  // namespace cairn

@@ -1,4 +1,6 @@
 // What `cairn` says when it is called wrongly or cannot do what it is asked.
+#include "cli/usage.h"
+
 #include "tests/cli/fleet_test.h"
 
 namespace cairn {
@@ -82,10 +84,18 @@ TEST_F(UsageTest, AMistypedOptionGetsTheNearestOne) {
 }
 
 TEST_F(UsageTest, ANameInPlaceOfANumberIsToldWhereTheNumbersAre) {
-  EXPECT_EQ(Refusal({"server", "show", "hostA"}),
-            "cairn: server: \"hostA\" is no server number; 'cairn server ls' shows them\n");
+  EXPECT_EQ(Refusal({"disk", "drain", "hostA"}),
+            "cairn: disk: \"hostA\" is no disk number; 'cairn disk ls' shows them\n");
   EXPECT_EQ(Refusal({"layout", "set", ".", "--copies", "0"}),
             "cairn: --copies: \"0\" is no number of copies; give 1 or more\n");
+}
+
+TEST_F(UsageTest, APermissionErrorNamesTheCommand) {
+  CLI::App app("", "cairn");
+  app.add_subcommand("top");
+  app.parse("top");
+  const Status refusal(ErrorCode::kPermission, "web may not call ADMIN_GET_ACTIVITY; use another");
+  EXPECT_EQ(NameRefusedCommand(app, refusal).message(), "web may not run 'cairn top'; use another");
 }
 
 TEST_F(UsageTest, ListIsAnotherNameForLs) {

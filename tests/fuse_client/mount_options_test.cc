@@ -106,9 +106,8 @@ TEST(MountOptionsTest, ReadsWindowsAndThreads) {
   EXPECT_EQ(mount.transport.io_threads, 4u);
   EXPECT_EQ(mount.transport.rack, "r1");
   EXPECT_EQ(ParseMountArguments("m1", "read_ahead=1g")->mount.buffers.read_ahead_bytes, 1u << 30);
-  for (const char* wrong :
-       {"read_ahead=", "read_ahead=-1", "read_ahead=2G", "read_ahead=4X", "read_ahead=1.5M",
-        "write_window=4K", "io_threads=65", "io_threads=x"}) {
+  for (const char* wrong : {"read_ahead=", "read_ahead=-1", "read_ahead=2G", "read_ahead=4X",
+                            "read_ahead=1.5", "write_window=4K", "io_threads=65", "io_threads=x"}) {
     EXPECT_THAT(ParseMountArguments("m1", wrong).error().message(), testing::HasSubstr(wrong));
   }
 }

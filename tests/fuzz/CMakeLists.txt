@@ -53,7 +53,7 @@ cairn_decoders(server_decoders
   raft/storage/log_format.cc raft/storage/log_outline.cc raft/storage/segment_scan.cc raft/storage/snapshot_format.cc
   raft/storage/snapshot_stream.cc)
 cairn_decoders(user_decoders
-  cli/backup/backup_format.cc cli/coordination/transaction_text.cc cli/output/quantities.cc client/inode_pins.cc
+  cli/backup/backup_format.cc cli/coordination/transaction_text.cc common/units.cc client/inode_pins.cc
   client/local_read/local_connection.cc client/local_read/local_grant.cc client/local_read/local_page_view.cc
   client/metadata/call_requests.cc client/metadata/conversions.cc
   fuse_client/call_operations.cc fuse_client/deletion_tracker.cc fuse_client/descriptor_calls.cc
@@ -79,6 +79,7 @@ cairn_fuzzer(backup 10000)
 cairn_fuzzer(chunk_request 50000)
 cairn_fuzzer(chunk_rows 50000)
 cairn_fuzzer(config 5000)
+cairn_fuzzer(duration 20000)
 cairn_fuzzer(frame 10000)
 cairn_fuzzer(heartbeat 30000)
 cairn_fuzzer(hello 30000)
@@ -91,9 +92,11 @@ cairn_fuzzer(log_segment 30000)
 cairn_fuzzer(mount_ioctl 10000)
 cairn_fuzzer(mount_options 10000)
 cairn_fuzzer(mount_table 10000)
+cairn_fuzzer(point_in_time 10000)
 cairn_fuzzer(raft_core 10000)
 cairn_fuzzer(raft_message 50000)
 cairn_fuzzer(role_uri 20000)
+cairn_fuzzer(size 20000)
 cairn_fuzzer(snapshot 30000)
 cairn_fuzzer(token 30000)
 cairn_fuzzer(txn_json 5000)

@@ -12,6 +12,7 @@
 #include "absl/strings/escaping.h"
 #include "cli/coordination/transaction_text.h"
 #include "common/printable.h"
+#include "common/units.h"
 #include "metaserver/transactions/request_check.h"
 #include "tests/fuzz/target.h"
 
@@ -59,8 +60,7 @@ void ReadPlainly(const std::string& key, const std::string& value, v1::Step& ste
     return step.set_mode(static_cast<uint32_t>(mode));
   }
   if (key == "ttl") {
-    const std::map<char, double> units = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}};
-    const double seconds = std::stod(value) * units.at(value.back());
+    const int64_t seconds = ParseDuration(value).value().count();
     CAIRN_CHECK(seconds <= UINT32_MAX && (seconds > 0 || step.kind() == v1::Step::KEEP));
     return step.set_seconds(static_cast<uint32_t>(seconds));
   }

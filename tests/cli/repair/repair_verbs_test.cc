@@ -149,7 +149,7 @@ TEST_F(RepairVerbsTest, GraceIsShownAndSetInAFinalizedCluster) {
     return OkStatus();
   };
   EXPECT_EQ(Ask({"repair", "grace"}), 0) << err_.str();
-  EXPECT_THAT(out_.str(), HasSubstr("after 30 s, the default"));
+  EXPECT_THAT(out_.str(), HasSubstr("after 30 seconds, the default"));
   group_.Change(kLeader, [](FakeMember& member) { member.status.set_cluster_version(2); });
   EXPECT_NE(Ask({"repair", "grace", "10m"}), 0);
   EXPECT_THAT(err_.str(), HasSubstr("cairn upgrade finalize"));
@@ -187,7 +187,7 @@ TEST_F(RepairVerbsTest, ThrottleRefusesWhatIsNoRateBeforeItAsks) {
     return OkStatus();
   };
   for (const char* rate : {"50", "0M", "fast"}) EXPECT_EQ(Ask({"repair", "throttle", rate}), 2);
-  EXPECT_THAT(err_.str(), HasSubstr("'fast' is no rate"));
+  EXPECT_THAT(err_.str(), HasSubstr("invalid size 'fast'"));
 }
 
 TEST_F(RepairVerbsTest, NowSkipsTheGraceOfOneServerOrOfAll) {

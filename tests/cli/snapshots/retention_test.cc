@@ -8,6 +8,8 @@
 #include <random>
 #include <string>
 
+#include "common/units.h"
+
 namespace cairn {
 namespace {
 

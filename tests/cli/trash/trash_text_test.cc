@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cli/output/quantities.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
@@ -17,14 +18,14 @@ TEST(TrashTextTest, ARetentionIsReadAsItIsWritten) {
 }
 
 TEST(TrashTextTest, ATimeIsADurationAgoOrAsTheListShowsIt) {
-  EXPECT_EQ(ParseRemovalTime("1m", 100'000).value_or(1), 40'000u);
-  EXPECT_EQ(ParseRemovalTime("99999999999d", 100'000).value_or(1), 0u);
-  EXPECT_EQ(ParseRemovalTime(LocalTime(1'800'000'000), 0).value_or(1), 1'800'000'000'000u);
-  EXPECT_EQ(ParseRemovalTime(LocalTime(1'800'000'000).substr(11), 1'800'000'030'000).value_or(1),
+  EXPECT_EQ(ParsePointInTime("1m", 100'000).value_or(1), 40'000u);
+  EXPECT_EQ(ParsePointInTime("99999999999d", 100'000).value_or(1), 0u);
+  EXPECT_EQ(ParsePointInTime(LocalTime(1'800'000'000), 0).value_or(1), 1'800'000'000'000u);
+  EXPECT_EQ(ParsePointInTime(LocalTime(1'800'000'000).substr(11), 1'800'000'030'000).value_or(1),
             1'800'000'000'000u);
-  EXPECT_EQ(ParseRemovalTime(LocalTime(1'800'000'000).substr(11), 1'800'086'000'000).value_or(1),
+  EXPECT_EQ(ParsePointInTime(LocalTime(1'800'000'000).substr(11), 1'800'086'000'000).value_or(1),
             1'800'000'000'000u);
-  EXPECT_FALSE(ParseRemovalTime("2026-11-26 noon", 0));
+  EXPECT_FALSE(ParsePointInTime("2026-11-26 noon", 0));
 }
 
 }  // namespace
