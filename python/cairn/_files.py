@@ -7,9 +7,10 @@ import os
 import stat
 from collections.abc import Iterable, Iterator
 
+from ._duration import Seconds
 from ._errors import ConditionFailed, OutcomeUnknown
 from ._mount import Directory, Path
-from ._transaction import Result, Seconds, Transaction, transaction
+from ._transaction import Result, Transaction, transaction
 from ._wire import Message
 
 _MOST_READS = 16

@@ -8,10 +8,11 @@ import traceback
 from collections.abc import Callable
 
 from ._durable import UNKNOWN_HISTORY, WriteScope
+from ._duration import Seconds
 from ._errors import ConditionFailed, LockLost, OutcomeUnknown
 from ._files import read_contents
 from ._mount import Directory
-from ._transaction import MOST_STEP_BYTES, Seconds, Transaction, whole_seconds
+from ._transaction import MOST_STEP_BYTES, Transaction, whole_seconds
 from ._wire import Message
 
 

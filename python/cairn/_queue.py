@@ -13,12 +13,12 @@ import weakref
 from collections.abc import Iterable, Iterator
 
 from ._durable import WriteScope
+from ._duration import Seconds, seconds_of
 from ._errors import OutcomeUnknown, Unavailable
 from ._job import Job, Worker, load_history
 from ._messages import FILES_GET_QUEUE
 from ._mount import PAUSE_AFTER_LOST_WAIT_SECONDS, Directory, Path
-from ._transaction import (MOST_STEPS, Seconds, Transaction, checked, seconds_of, transaction,
-                           whole_seconds)
+from ._transaction import MOST_STEPS, Transaction, checked, transaction, whole_seconds
 from ._wire import Message
 
 

@@ -2,19 +2,17 @@
 
 import contextlib
 import dataclasses
-import datetime
 import errno
 import math
 import os
 import pathlib
 
 from ._durable import sync_at_or_below
+from ._duration import Seconds, seconds_of
 from ._errors import ConditionFailed
 from ._messages import CONDITION_KINDS, FILES_TRANSACT, STEP_KINDS
 from ._mount import Directory, Path
 from ._wire import Message
-
-Seconds = float | datetime.timedelta
 
 MOST_STEPS = 128
 MOST_STEP_BYTES = 4096
@@ -33,10 +31,6 @@ def checked(number: int | None, least: int, what: str) -> int | None:
     if number is not None and not least <= number < 1 << 32:
         raise ValueError(f"{what} must be from {least} to {(1 << 32) - 1}, not {number}")
     return number
-
-
-def seconds_of(time: Seconds) -> float:
-    return time.total_seconds() if isinstance(time, datetime.timedelta) else time
 
 
 def whole_seconds(time: Seconds | None, what: str) -> int | None:
