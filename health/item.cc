@@ -12,6 +12,8 @@ struct HealthCodeRow {
   std::string_view severity;
   std::string_view headline;
   std::string_view advice;
+  std::string_view summary;
+  bool is_about_users;
 };
 
 // The rows are in the order of HealthCode.
@@ -58,6 +60,32 @@ std::string HealthHeadline(const HealthItems& items) {
     }
   }
   return "";
+}
+
+void KeepClusterItems(HealthItems& items) {
+  const auto is_about_users = [](const v1::HealthItem& item) {
+    return std::ranges::any_of(kHealthCodeRows, [&](const HealthCodeRow& row) {
+      return row.is_about_users && row.name == item.code();
+    });
+  };
+  items.erase(std::remove_if(items.begin(), items.end(), is_about_users), items.end());
+}
+
+HealthItems SummarizeForUsers(const HealthItems& items) {
+  HealthItems summaries;
+  for (const HealthCodeRow& row : kHealthCodeRows) {
+    std::string severity;
+    for (const v1::HealthItem& item : items) {
+      if (item.code() == row.name && severity != "error") severity = item.severity();
+    }
+    if (severity.empty() || row.is_about_users) continue;
+    v1::HealthItem& summary = *summaries.Add();
+    summary.set_code(std::string(row.name));
+    summary.set_severity(severity);
+    summary.set_subject("cluster");
+    summary.set_text(std::string(row.summary));
+  }
+  return summaries;
 }
 
 }  // namespace cairn

@@ -25,4 +25,11 @@ std::string HealthAdvice(std::string_view code_name);
 // Sums up the worst of the items in one sentence. It is empty if none of their codes has one.
 std::string HealthHeadline(const HealthItems& items);
 
+// Removes the items that concern only users' data. Codes of a newer release stay.
+void KeepClusterItems(HealthItems& items);
+
+// Returns one item for each cluster problem's code, with its worst severity and a fixed text.
+// Nothing else is copied, because subjects and texts may contain paths.
+HealthItems SummarizeForUsers(const HealthItems& items);
+
 }  // namespace cairn

@@ -102,7 +102,7 @@ cairn_library(cairn_metadashboard
   DEPS cairn_metacluster cairn_monitoring)
 # Wiring: configuration, ports, threads.
 cairn_library(cairn_metaserver_wiring
-  SOURCES server.cc service_report.cc
+  SOURCES server.cc service_report.cc user_health.cc
   DEPS cairn_metabackup cairn_metadashboard cairn_metacluster cairn_grpc)
 cairn_executable(cairn-metaserver
   SOURCES main.cc

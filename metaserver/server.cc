@@ -81,6 +81,7 @@
 #include "metaserver/transactions/coordination.h"
 #include "metaserver/trash/full_disks.h"
 #include "metaserver/trash/trash_purger.h"
+#include "metaserver/user_health.h"
 #include "monitoring/diagnostics.h"
 #include "monitoring/metered_dispatcher.h"
 #include "raft/frame_transport.h"
@@ -528,6 +529,8 @@ void RunningMetaserver::MakeBooks() {
                          &retained_->trash_shares(), [this] { retained_->RecountTrashSoon(); }});
   RegisterQuotaAdmin(services_,
                      {state_.get(), &metadata_->proposer(), leases_.get(), notices_.get()});
+  metadata_->SetUserHealthQuery(
+      [this](const auto& quotas) { return DescribeUserHealth(AdminParts(), quotas); });
   metadata_->feed().SetLeaderQuery([this](const auto& done) { AskLeaderForRevision(done); });
   metadata_->coordination().freshness().SetLeaderQuery(MakeLeaderQuery(
       *state_, [this] { return membership_->metadata_guard().CheckServesMounts(); },

@@ -23,9 +23,14 @@ struct QuotaId {
   static constexpr QuotaId OfDirectory(InodeId inode) { return {inode.value}; }
   static constexpr QuotaId OfUser(uint32_t uid) { return Of(Kind::kUser, uid); }
   static constexpr QuotaId OfGroup(uint32_t gid) { return Of(Kind::kGroup, gid); }
+  // The default quota of users or groups has the first id that no owner can have.
+  static constexpr QuotaId DefaultOf(Kind kind) { return Of(kind, uint64_t{1} << 32); }
 
   constexpr Kind kind() const { return static_cast<Kind>(value >> kKindShift); }
   constexpr uint64_t id() const { return value & ((uint64_t{1} << kKindShift) - 1); }
+  constexpr bool is_of_owners() const { return kind() == Kind::kUser || kind() == Kind::kGroup; }
+  constexpr bool is_default() const { return is_of_owners() && value == DefaultOf(kind()).value; }
+  constexpr bool may_inherit() const { return is_of_owners() && id() != 0 && id() <= UINT32_MAX; }
 
   friend constexpr auto operator<=>(const QuotaId&, const QuotaId&) = default;
   template <typename Hash>

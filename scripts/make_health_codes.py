@@ -26,10 +26,13 @@ class Code:
     headline: str = ""
     alert_severity: str = ""
     alert_when: str = ""
+    scope: str = "cluster"
 
     def __post_init__(self) -> None:
         if self.severity not in SEVERITIES:
             raise ValueError(f"{self.name}: the severity must be one of {SEVERITIES}")
+        if self.scope not in ("cluster", "users"):
+            raise ValueError(f"{self.name}: the scope must be cluster or users")
 
     @property
     def camel_name(self) -> str:
@@ -60,7 +63,10 @@ def make_rows(codes: list[Code]) -> str:
     rows = [f"// {NOTICE}\n"]
     for code in codes:
         severity = "error" if code.severity == "error" else "warning"
-        fields = (code.name, severity, code.headline, plain_advice(code))
+        meaning = LINK.sub(r"\1", code.meaning).replace("`", "'")
+        summary = re.split(r"[.;](?: |$)", meaning)[0]
+        fields = (code.name, severity, code.headline, plain_advice(code), summary,
+                  code.scope == "users")
         rows.append(f"{{{', '.join(json.dumps(field) for field in fields)}}},\n")
     return "".join(rows)
 

@@ -2,11 +2,14 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "absl/strings/numbers.h"
 #include "cli/connection/admin_client.h"
+#include "cli/files/owner_names.h"
 #include "cli/files/risk_text.h"
 #include "cli/help.h"
 #include "cli/metaservers/group_view.h"
 #include "cli/monitoring/health_files.h"
+#include "cli/monitoring/health_through_mount.h"
 #include "cli/verb.h"
 #include "health/item.h"
 #include "health/metaserver_health.h"
@@ -19,7 +22,9 @@ enum CheckExit { kCheckOk = 0, kCheckWarning = 1, kCheckCritical = 2 };
 
 struct HealthOptions {
   ClusterOptions cluster;
+  std::string path;
   bool check = false;
+  bool cluster_only = false;
   bool advice = false;
 };
 
@@ -104,14 +109,45 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   return health;
 }
 
+// A mount never stands in for a cluster that was named, because it may belong to another.
+Result<v1::GetHealthResponse> FetchPermittedHealth(const HealthOptions& options) {
+  if (!options.path.empty()) return FetchHealthThroughMount(options.path);
+  const ClusterOptions& cluster = options.cluster;
+  Result<v1::GetHealthResponse> health = FetchHealth(cluster);
+  const bool is_named = !cluster.directory.empty() || !cluster.cluster.empty() ||
+                        !cluster.tls_directory.empty() ||
+                        !LookupEnvironment::OfProcess().cluster.empty();
+  if (health || is_named) return health;
+  const ErrorCode code = health.error().code();
+  const bool lacks_access = code == ErrorCode::kAccessDenied || code == ErrorCode::kPermission ||
+                            code == ErrorCode::kNotFound || code == ErrorCode::kInvalidArgument;
+  if (!lacks_access) return health;
+  const Result<std::string> path = FindDefaultMountPath();
+  if (!path) return Fail(code, "{}; {}", health.error().message(), path.error().message());
+  return FetchHealthThroughMount(*path);
+}
+
+// Metaservers know owners only by number. The subject stays, because scripts match it.
+void AddOwnerName(v1::HealthItem& item) {
+  const bool is_user = item.subject().starts_with("user ");
+  if (!is_user && !item.subject().starts_with("group ")) return;
+  const std::string number = item.subject().substr(item.subject().find(' ') + 1);
+  uint32_t id = 0;
+  if (!item.code().starts_with("QUOTA_") || !absl::SimpleAtoi(number, &id)) return;
+  const std::string name = OwnerName(id, is_user);
+  if (name != number) item.set_text(name + ": " + item.text());
+}
+
 Result<ExitCode> ShowHealth(const HealthOptions& options, const Console& console) {
-  const Result<v1::GetHealthResponse> health = FetchHealth(options.cluster);
+  Result<v1::GetHealthResponse> health = FetchPermittedHealth(options);
   if (options.check && !health.has_value()) {
     const auto code = static_cast<ExitCode>(kCheckCritical);
     PrintFailure(health.error(), code, options.cluster.json, console);
     return code;
   }
   RETURN_IF_ERROR(health);
+  for (v1::HealthItem& item : *health->mutable_items()) AddOwnerName(item);
+  if (options.cluster_only) KeepClusterItems(*health->mutable_items());
   if (options.cluster.json) {
     PrintJson(HealthJson(*health), console);
   } else {
@@ -130,6 +166,10 @@ void AddHealthVerb(CLI::App& app, Action& chosen) {
   AddClusterOptions(verb, options->cluster);
   verb.add_flag("--check", options->check,
                 "Exit 0 if all is well, 1 on warnings, 2 on errors or no answer");
+  verb.add_flag("--cluster-only", options->cluster_only,
+                "Ignore problems that concern only users' data, such as full quotas");
+  verb.add_option("path", options->path, "Ask through the mount of this path; needs no certificate")
+      ->excludes("--dir", "--cluster");
   verb.add_flag("--advice", options->advice, "Also say what to do; the default on a terminal");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ShowHealth(*options, console); };

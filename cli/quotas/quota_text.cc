@@ -8,8 +8,15 @@
 namespace cairn {
 namespace {
 
+bool IsDefaultQuota(const v1::QuotaSubject& subject) {
+  return subject.kind() == v1::QuotaSubject::DEFAULT_USER ||
+         subject.kind() == v1::QuotaSubject::DEFAULT_GROUP;
+}
+
 std::string SubjectName(const v1::QuotaSubject& subject) {
   if (subject.kind() == v1::QuotaSubject::DIRECTORY) return subject.path();
+  if (IsDefaultQuota(subject))
+    return subject.kind() == v1::QuotaSubject::DEFAULT_USER ? "default user" : "default group";
   return OwnerName(static_cast<uint32_t>(subject.id()), subject.kind() == v1::QuotaSubject::USER);
 }
 
@@ -53,12 +60,13 @@ std::vector<std::string> QuotaRow(const v1::QuotaStatus& quota) {
           inodes(limits.soft().inodes()),
           inodes(limits.hard().inodes()),
           QuotaStateText(quota),
-          SubjectText(quota.subject())};
+          SubjectText(quota.subject()) + (quota.is_inherited() ? " (default)" : "")};
 }
 
 }  // namespace
 
 std::string SubjectText(const v1::QuotaSubject& subject) {
+  if (IsDefaultQuota(subject)) return SubjectName(subject);
   const std::string name = SubjectName(subject);
   return KindText(subject) + " " + (name.empty() ? "above the mount" : name);
 }
@@ -68,6 +76,7 @@ Json QuotaJson(const v1::QuotaStatus& quota) {
   return {{"kind", KindText(quota.subject())},
           {"id", std::to_string(quota.subject().id())},
           {"name", SubjectName(quota.subject())},
+          {"inherited", quota.is_inherited()},
           {"state", absl::AsciiStrToLower(v1::QuotaStatus::State_Name(quota.state()))},
           {"used_bytes", std::to_string(quota.used().bytes())},
           {"used_inodes", std::to_string(quota.used().inodes())},

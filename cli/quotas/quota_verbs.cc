@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 
 #include "cairn/v1/files.pb.h"
 #include "cli/connection/admin_client.h"
@@ -16,6 +17,7 @@
 #include "common/backoff.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
+#include "common/retry.h"
 
 namespace cairn {
 namespace {
@@ -24,7 +26,9 @@ constexpr uint32_t kQuotasPerPage = 1000;
 
 struct QuotaOptions {
   ClusterOptions cluster;
-  std::optional<std::string> directory;
+  std::vector<std::string> paths;
+  bool default_user = false;
+  bool default_group = false;
   std::optional<std::string> cluster_path;
   std::optional<std::string> user;
   std::optional<std::string> group;
@@ -54,9 +58,14 @@ Result<v1::QuotaSubject> OwnerFrom(const QuotaOptions& options) {
 }
 
 // A directory below a mount also names its cluster.
-Result<v1::QuotaSubject> SubjectFrom(QuotaOptions& options) {
+Result<v1::QuotaSubject> SubjectFrom(QuotaOptions& options, const std::string& path) {
   if (options.user || options.group) return OwnerFrom(options);
   v1::QuotaSubject subject;
+  if (options.default_user || options.default_group) {
+    subject.set_kind(options.default_user ? v1::QuotaSubject::DEFAULT_USER
+                                          : v1::QuotaSubject::DEFAULT_GROUP);
+    return subject;
+  }
   if (options.cluster_path) {
     if (Printable(*options.cluster_path) != *options.cluster_path) {
       return Fail(ErrorCode::kInvalidArgument,
@@ -65,11 +74,13 @@ Result<v1::QuotaSubject> SubjectFrom(QuotaOptions& options) {
     subject.set_path(*options.cluster_path);
     return subject;
   }
-  if (!options.directory) {
-    return Fail(ErrorCode::kInvalidArgument, "name a directory, or give --user, --group or --path");
+  if (path.empty()) {
+    return Fail(
+        ErrorCode::kInvalidArgument,
+        "name a directory, or give --user, --group, --default-user, --default-group or --path");
   }
-  ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(*options.directory));
-  RETURN_IF_ERROR(CheckDirectory(*options.directory, directory));
+  ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(path));
+  RETURN_IF_ERROR(CheckDirectory(path, directory));
   UseClusterOf(directory, options.cluster);
   subject.set_id(directory.inode);
   return subject;
@@ -107,15 +118,16 @@ void AwaitMounts(AdminClient& client) {
   }
 }
 
-Result<v1::SetQuotaResponse> ChangeQuota(QuotaOptions options, const v1::QuotaChange& change) {
+Result<v1::SetQuotaResponse> ChangeQuota(QuotaOptions options, const std::string& path,
+                                         const v1::QuotaChange& change) {
   v1::SetQuotaRequest request;
   *request.mutable_change() = change;
-  ASSIGN_OR_RETURN(*request.mutable_subject(), SubjectFrom(options));
+  ASSIGN_OR_RETURN(*request.mutable_subject(), SubjectFrom(options, path));
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
   v1::SetQuotaResponse response;
   *response.mutable_quota()->mutable_subject() = request.subject();
-  if (options.directory) {
-    response.mutable_quota()->mutable_subject()->set_path(Printable(*options.directory));
+  if (!path.empty()) {
+    response.mutable_quota()->mutable_subject()->set_path(Printable(path));
   }
   const std::string subject = SubjectText(response.quota().subject());
   const Status status =
@@ -130,32 +142,67 @@ Result<v1::SetQuotaResponse> ChangeQuota(QuotaOptions options, const v1::QuotaCh
   return response;
 }
 
+// Runs `each` for every path, or for `fallback` if there is none, and prints the results. As with
+// chmod(1), a failure does not stop the other paths. JSON output is always one document.
+template <typename Each, typename Print>
+Result<ExitCode> RunForQuotaPaths(const QuotaOptions& options, const std::string& fallback,
+                                  const Each& each, const Print& print) {
+  Status failures;
+  bool any_succeeded = false;
+  for (const std::string& path : options.paths.empty() ? std::vector{fallback} : options.paths) {
+    const Status status = each(path);
+    any_succeeded |= status.ok();
+    if (status.ok()) continue;
+    failures = failures.ok()
+                   ? status
+                   : Status::Error(failures.code(), "{}; {}", failures.message(), status.message());
+    if (IsTransient(status.code())) break;  // Each further path would wait for the same timeout.
+  }
+  if (options.cluster.json ? failures.ok() : any_succeeded) print();
+  RETURN_IF_ERROR(failures);
+  return ExitCode::kOk;
+}
+
 Result<ExitCode> RunQuotaSet(const QuotaOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const v1::QuotaChange change, QuotaChangeFrom(options));
-  ASSIGN_OR_RETURN(const v1::SetQuotaResponse set, ChangeQuota(options, change));
-  const std::vector<std::string> remarks = RemarksOn(set);
-  if (options.cluster.json) {
-    Json quota = QuotaJson(set.quota());
-    quota["remarks"] = remarks;
-    PrintJson(quota, console);
-    return ExitCode::kOk;
-  }
-  PrintQuotas({set.quota()}, "", /*json=*/false, console);
-  for (const std::string& remark : remarks) console.out << remark << "\n";
-  return ExitCode::kOk;
+  const bool has_several = options.paths.size() > 1;
+  std::vector<v1::QuotaStatus> quotas;
+  Json rows = Json::array();
+  std::string remarks;
+  const auto set_one = [&](const std::string& path) -> Status {
+    ASSIGN_OR_RETURN(const v1::SetQuotaResponse set, ChangeQuota(options, path, change));
+    quotas.push_back(set.quota());
+    rows.emplace_back(QuotaJson(set.quota()))["remarks"] = RemarksOn(set);
+    for (const std::string& remark : RemarksOn(set)) {
+      remarks += fmt::format("{}{}\n", has_several ? Printable(path) + ": " : "", remark);
+    }
+    return OkStatus();
+  };
+  return RunForQuotaPaths(options, "", set_one, [&] {
+    if (options.cluster.json)
+      return PrintJson(has_several ? Json{{"quotas", rows}} : rows.front(), console);
+    PrintQuotas(quotas, "", /*json=*/false, console);
+    console.out << remarks;
+  });
 }
 
 Result<ExitCode> RunQuotaRm(const QuotaOptions& options, const Console& console) {
   v1::QuotaChange change;
   change.set_remove(true);
-  ASSIGN_OR_RETURN(const v1::SetQuotaResponse removed, ChangeQuota(options, change));
-  const std::string subject = SubjectText(removed.quota().subject());
-  if (options.cluster.json) {
-    PrintJson({{"removed", subject}}, console);
-  } else {
-    console.out << "removed the quota of " << subject << "\n";
-  }
-  return ExitCode::kOk;
+  std::vector<std::string> subjects;
+  const auto remove_one = [&](const std::string& path) -> Status {
+    ASSIGN_OR_RETURN(const v1::SetQuotaResponse removed, ChangeQuota(options, path, change));
+    subjects.push_back(SubjectText(removed.quota().subject()));
+    return OkStatus();
+  };
+  return RunForQuotaPaths(options, "", remove_one, [&] {
+    if (options.cluster.json) {
+      return PrintJson({{"removed", subjects.size() > 1 ? Json(subjects) : Json(subjects.front())}},
+                       console);
+    }
+    for (const std::string& subject : subjects)
+      console.out << "removed the quota of " << subject << "\n";
+  });
 }
 
 Result<ExitCode> RunQuotaLs(const QuotaOptions& options, const Console& console) {
@@ -197,25 +244,31 @@ std::string LocalPathOf(const v1::QuotaStatus& quota, const std::string& below) 
 }
 
 Result<ExitCode> RunQuotaShow(const QuotaOptions& options, const Console& console) {
-  const std::string path = options.directory.value_or(".");
-  ASSIGN_OR_RETURN(const LocalFile file, FindLocalFile(path));
-  ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::Open(path, file));
   v1::GetQuotasRequest request;
-  std::string if_none =
-      fmt::format("no quota applies to {}, to you or to your groups", Printable(path));
+  const std::string first = options.paths.empty() ? "." : Printable(options.paths.front());
+  std::string if_none = fmt::format("no quota applies to {}, to you or to your groups",
+                                    options.paths.size() > 1 ? "these paths" : first);
   if (options.user || options.group) {
     ASSIGN_OR_RETURN(*request.mutable_owner(), OwnerFrom(options));
     if_none = SubjectText(request.owner()) + " has no quota";
   }
-  v1::GetQuotasResponse response;
-  RETURN_IF_ERROR(mount.Call(v1::FILES_GET_QUOTAS, request, response));
-  std::vector<v1::QuotaStatus> quotas(response.quotas().begin(), response.quotas().end());
-  for (v1::QuotaStatus& quota : quotas) {
-    if (quota.subject().kind() != v1::QuotaSubject::DIRECTORY) continue;
-    quota.mutable_subject()->set_path(LocalPathOf(quota, path));
-  }
-  PrintQuotas(quotas, if_none, options.cluster.json, console);
-  return ExitCode::kOk;
+  std::vector<v1::QuotaStatus> quotas;
+  std::set<std::tuple<std::string, int, uint64_t>> seen;
+  const auto fetch_one = [&](const std::string& path) -> Status {
+    ASSIGN_OR_RETURN(const LocalFile file, FindLocalFile(path));
+    ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::Open(path, file));
+    v1::GetQuotasResponse response;
+    RETURN_IF_ERROR(mount.Call(v1::FILES_GET_QUOTAS, request, response));
+    for (v1::QuotaStatus& quota : *response.mutable_quotas()) {
+      v1::QuotaSubject& subject = *quota.mutable_subject();
+      if (!seen.emplace(file.mount_source, subject.kind(), subject.id()).second) continue;
+      if (subject.kind() == v1::QuotaSubject::DIRECTORY) subject.set_path(LocalPathOf(quota, path));
+      quotas.push_back(quota);
+    }
+    return OkStatus();
+  };
+  return RunForQuotaPaths(options, ".", fetch_one,
+                          [&] { PrintQuotas(quotas, if_none, options.cluster.json, console); });
 }
 
 void AddOwnerOptions(CLI::App& verb, QuotaOptions& options) {
@@ -224,14 +277,21 @@ void AddOwnerOptions(CLI::App& verb, QuotaOptions& options) {
 }
 
 void AddSubjectOptions(CLI::App& verb, QuotaOptions& options) {
-  CLI::Option* directory =
-      verb.add_option("directory", options.directory, "A directory below a mount");
+  CLI::Option* directory = verb.add_option("directory", options.paths, "Directories on a mount");
   AddOwnerOptions(verb, options);
   directory->excludes("--user", "--group");
   verb.add_option("--path", options.cluster_path,
                   "A directory, counted from the root of the cluster")
       ->excludes(directory)
       ->excludes("--user", "--group");
+  verb.add_flag("--default-user", options.default_user,
+                "The default for users without their own quota, except root")
+      ->excludes(directory)
+      ->excludes("--user", "--group", "--path");
+  verb.add_flag("--default-group", options.default_group,
+                "The default for groups without their own quota, except group 0")
+      ->excludes(directory)
+      ->excludes("--user", "--group", "--path", "--default-user");
 }
 
 void AddLimitOptions(CLI::App& verb, QuotaOptions& options) {
@@ -265,7 +325,7 @@ void AddQuotaVerbs(CLI::App& app, Action& chosen) {
   for (CLI::App* verb : {&set, &remove}) AddSubjectOptions(*verb, *options);
   AddLimitOptions(set, *options);
   for (CLI::App* verb : {&set, &list, &remove}) AddClusterOptions(*verb, options->cluster);
-  show.add_option("path", options->directory, "A file or directory below a mount (default: .)");
+  show.add_option("path", options->paths, "Files or directories on a mount (default: .)");
   AddOwnerOptions(show, *options);
   show.add_flag("--json", options->cluster.json, "Answer in JSON");
 }

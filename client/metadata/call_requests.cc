@@ -58,6 +58,7 @@ constexpr FileCall kFileCalls[] = {
     Reading<v1::ReadChangesRequest>(v1::FILES_READ_CHANGES),
     Reading<v1::GetUsageRequest>(v1::FILES_GET_USAGE),
     Reading<v1::GetQuotasRequest>(v1::FILES_GET_QUOTAS),
+    Reading<v1::GetUserHealthRequest>(v1::FILES_GET_USER_HEALTH),
     Reading<v1::GetQueueRequest>(v1::FILES_GET_QUEUE),
     Reading<v1::LocateRequest>(v1::FILES_LOCATE),
     Changing<v1::CreateSnapshotRequest>(v1::FILES_CREATE_SNAPSHOT),

@@ -23,6 +23,12 @@ Result<std::string> FindBypassedQuota(const ReadView& view, const v1::Attributes
     const auto owner = static_cast<uint32_t>(quota.id());
     if (quota.kind() == QuotaId::Kind::kDirectory) {
       if (LiesInTree(view, InodeId(quota.id()), id).value_or(true)) found = "a directory below it";
+    } else if (quota == QuotaId::DefaultOf(QuotaId::Kind::kUser)) {
+      if (caller.uid() != 0) found = QuotaName(QuotaId::OfUser(caller.uid()));
+    } else if (quota.is_default()) {
+      uint32_t gid = std::max(directory.gid(), caller.gid());
+      for (const uint32_t other : caller.groups()) gid = std::max(gid, other);
+      if (gid != 0) found = QuotaName(QuotaId::OfGroup(gid));
     } else if (quota.kind() == QuotaId::Kind::kUser
                    ? owner == caller.uid()
                    : owner == directory.gid() || InGroup(caller, owner)) {

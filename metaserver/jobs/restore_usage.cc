@@ -57,7 +57,7 @@ void CountAdded(const v1::InodeRecord& inode, const MetadataTransaction& txn,
   for (const QuotaId quota : OwnerQuotasOf(inode)) {
     v1::RestoreUsage::Owner* owner = FindOwnerUsage(quota, job);
     if (owner == nullptr) {
-      if (!txn.Get(schema::QuotaKey(quota)).value_or(std::nullopt)) continue;
+      if (!LoadStanding(txn, quota).value_or(std::nullopt)) continue;
       owner = job.mutable_usage()->add_owners();
       owner->set_quota(quota.value);
     }

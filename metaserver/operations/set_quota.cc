@@ -1,9 +1,11 @@
 #include <string>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/operations/operations.h"
 #include "metaserver/quotas/quota_keeper.h"
+#include "metaserver/quotas/quota_status.h"
 #include "metaserver/quotas/standing.h"
 
 namespace cairn {
@@ -13,12 +15,14 @@ constexpr uint64_t kDefaultGraceSeconds = uint64_t{7} * 86400;
 constexpr uint64_t kMaxGraceSeconds = uint64_t{3650} * 86400;
 constexpr uint64_t kMaxQuotaLimit = uint64_t{1} << 62;
 
-Status CheckQuotaSubject(QuotaId quota, const ReadView& view) {
+Status CheckQuotaSubject(QuotaId quota, const MetadataTransaction& txn) {
+  if (quota.is_default() && txn.state().cluster_version() >= kDefaultQuotasClusterVersion)
+    return OkStatus();
   if (quota.kind() != QuotaId::Kind::kDirectory) {
     const bool is_owner = quota.kind() <= QuotaId::Kind::kGroup && quota.id() <= UINT32_MAX;
     return is_owner ? OkStatus() : Status(ErrorCode::kInvalidArgument, "it is no user or group");
   }
-  ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(view, InodeId(quota.id())));
+  ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(txn, InodeId(quota.id())));
   if (IsDirectory(inode)) return OkStatus();
   return {ErrorCode::kNotDirectory,
           "a quota is for a directory, a user or a group, not for a file"};
@@ -45,14 +49,42 @@ Result<v1::QuotaLimits> ChangedLimits(const v1::QuotaLimits& before,
       return Fail(ErrorCode::kInvalidArgument, "a limit is at most {}", kMaxQuotaLimit);
     }
     if (hard.*part == 0 || soft.*part <= hard.*part) continue;
-    return Fail(ErrorCode::kInvalidArgument, "the soft limit of {} {} is above the hard one of {}",
-                soft.*part, part == &Room::bytes ? "bytes" : "inodes", hard.*part);
+    return Fail(ErrorCode::kInvalidArgument, "the soft limit of {} is above the hard one of {}",
+                QuotaAmountText(part, soft.*part), QuotaAmountText(part, hard.*part));
   }
   v1::QuotaLimits limits;
   *limits.mutable_hard() = hard.ToAmount();
   *limits.mutable_soft() = soft.ToAmount();
   limits.set_grace_seconds(grace);
   return limits;
+}
+
+// Brings the grace periods of all who inherit it into line with a changed or removed default.
+Status FollowDefaultQuota(QuotaId changed, const v1::Time& now, MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(const auto owners, ListQuotaIds(txn, QuotaId::Of(changed.kind(), 1)));
+  for (const QuotaId owner : owners) {
+    if (owner >= changed) break;
+    ASSIGN_OR_RETURN(const std::optional<Standing> standing, LoadStanding(txn, owner));
+    standing ? StoreGraces(*standing, now, txn) : txn.Erase(schema::QuotaKey(owner));
+  }
+  return OkStatus();
+}
+
+// A row that does not parse can be removed too.
+Status RemoveQuota(QuotaId quota, const v1::Time& now, MetadataTransaction& txn) {
+  const std::optional<Standing> before = LoadStanding(txn, quota).value_or(std::nullopt);
+  if (before && before->is_inherited)
+    return {ErrorCode::kNotFound, "it has no quota of its own; the default quota applies"};
+  ASSIGN_OR_RETURN(const auto row, txn.Get(schema::QuotaKey(quota)));
+  if (!row) return {ErrorCode::kNotFound, "it has no quota"};
+  EraseQuota(quota, txn);
+  if (quota.is_default()) return FollowDefaultQuota(quota, now, txn);
+  if (const auto inherited = LoadStanding(txn, quota).value_or(std::nullopt)) {
+    StoreGraces(*inherited, now, txn);
+    v1::QuotaSummary& quotas = *txn.mutable_state().mutable_books()->mutable_quotas();
+    quotas.set_limits_epoch(quotas.epoch());  // The default may be below what mounts were granted.
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -64,16 +96,15 @@ Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& tx
   v1::Outcome outcome;
   outcome.mutable_quotas()->set_has_new_epoch(true);
   if (change.remove()) {
-    ASSIGN_OR_RETURN(const auto row, txn.Get(key));
-    if (!row) return Fail(ErrorCode::kNotFound, "it has no quota");
-    EraseQuota(quota, txn);
+    RETURN_IF_ERROR(RemoveQuota(quota, command.time(), txn));
     return outcome;
   }
   RETURN_IF_ERROR(CheckHasSums(txn.state()));
   RETURN_IF_ERROR(CheckQuotaSubject(quota, txn));
   ASSIGN_OR_RETURN(const auto before, LoadRow<v1::QuotaRecord>(txn, key));
   v1::QuotaSummary& quotas = *txn.mutable_state().mutable_books()->mutable_quotas();
-  if (!before && quotas.count() >= kMaxQuotas) {
+  const bool is_new = !before || !before->has_limits();
+  if (is_new && quotas.count() >= kMaxQuotas) {
     return Fail(ErrorCode::kTooLarge, "a cluster has at most {} quotas", kMaxQuotas);
   }
   v1::QuotaRecord record = before.value_or(v1::QuotaRecord());
@@ -81,9 +112,10 @@ Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& tx
   ASSIGN_OR_RETURN(Standing standing, StandingOf(txn, quota, std::move(record)));
   standing.UpdateGraces(command.time());
   txn.Put(key, standing.record);
-  if (!before) quotas.set_count(quotas.count() + 1);
+  if (is_new) quotas.set_count(quotas.count() + 1);
   BeginQuotaEpoch(txn);
   quotas.set_limits_epoch(quotas.epoch());
+  if (quota.is_default()) RETURN_IF_ERROR(FollowDefaultQuota(quota, command.time(), txn));
   return outcome;
 }
 

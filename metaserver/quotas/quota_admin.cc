@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/quotas/quota_status.h"
@@ -18,6 +19,15 @@ using SetQuotaCall = Call<v1::SetQuotaRequest, v1::SetQuotaResponse>;
 constexpr uint32_t kMostQuotasListed = 1000;
 
 Result<QuotaId> QuotaNamedBy(const ReadView& view, const v1::QuotaSubject& subject) {
+  const bool of_users = subject.kind() == v1::QuotaSubject::DEFAULT_USER;
+  if (of_users || subject.kind() == v1::QuotaSubject::DEFAULT_GROUP) {
+    ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+    if (state.cluster_version() < kDefaultQuotasClusterVersion) {
+      return Fail(ErrorCode::kNotSupported,
+                  "default quotas need cluster version 4: run 'cairn upgrade finalize'");
+    }
+    return QuotaId::DefaultOf(of_users ? QuotaId::Kind::kUser : QuotaId::Kind::kGroup);
+  }
   if (subject.kind() == v1::QuotaSubject::DIRECTORY) {
     ASSIGN_OR_RETURN(const InodeId inode, FindInode(view, InodeId(subject.id()), subject.path()));
     const QuotaId quota = QuotaId::OfDirectory(inode);
@@ -83,17 +93,12 @@ Result<v1::ListQuotasResponse> ListQuotas(const QuotaAdminParts& parts,
   if (state.books().quotas().count() == 0) RETURN_IF_ERROR(CheckHasSums(state));
   v1::ListQuotasResponse response;
   response.set_unaware_mounts(static_cast<uint32_t>(parts.notices->CountUnaware()));
-  std::vector<QuotaId> quotas;
-  const auto add = [&](std::string_view key, std::string_view) {
-    const QuotaId quota{schema::KeyNumber(key.substr(1))};
-    if (quotas.size() == std::min(request.limit(), kMostQuotasListed)) {
-      response.set_next(quota.value);
-      return false;
-    }
-    quotas.push_back(quota);
-    return true;
-  };
-  RETURN_IF_ERROR(view->Scan(schema::kQuotaPrefix, schema::QuotaKey({request.first()}), add));
+  const size_t limit = std::min(request.limit(), kMostQuotasListed);
+  ASSIGN_OR_RETURN(auto quotas, ListQuotaIds(*view, {request.first()}, limit + 1));
+  if (quotas.size() > limit) {
+    response.set_next(quotas.back().value);
+    quotas.pop_back();
+  }
   const v1::Time now = parts.state->Now();
   for (const QuotaId quota : quotas) {
     ASSIGN_OR_RETURN(*response.add_quotas(), DescribeWithPath(*view, quota, now));

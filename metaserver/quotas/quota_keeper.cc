@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "metaserver/jobs/tree_job_steps.h"
 #include "metaserver/quotas/quota_status.h"
 #include "metaserver/quotas/standing.h"
@@ -31,6 +32,13 @@ bool IsLeftToJob(const v1::TreeJobCommand& step, QuotaId quota) {
          (step.kind() == v1::TreeJobCommand::BUILD && quota.kind() == QuotaId::Kind::kDirectory);
 }
 
+// A system call shows only EDQUOT. The outcome of a transaction is stored, so its text must match
+// that of older metaservers until the upgrade is finalized.
+bool ExplainsRefusal(const v1::Command& command, const v1::StateRecord& state) {
+  return command.has_tree_job() ||
+         (command.has_transact() && state.cluster_version() >= kDefaultQuotasClusterVersion);
+}
+
 QuotaId QuotaOfOwner(uint64_t owner) {
   const auto id = static_cast<uint32_t>(owner);
   return owner == schema::UserOwner(id) ? QuotaId::OfUser(id) : QuotaId::OfGroup(id);
@@ -48,6 +56,13 @@ void EraseQuota(QuotaId quota, MetadataTransaction& txn) {
   v1::QuotaSummary& quotas = *txn.mutable_state().mutable_books()->mutable_quotas();
   quotas.set_count(quotas.count() - 1);
   BeginQuotaEpoch(txn);
+}
+
+void StoreGraces(Standing standing, const v1::Time& now, MetadataTransaction& txn) {
+  if (!standing.UpdateGraces(now)) return;
+  if (standing.is_inherited) standing.record.clear_limits();
+  const std::string key = schema::QuotaKey(standing.id);
+  standing.record.ByteSizeLong() == 0 ? txn.Erase(key) : txn.Put(key, standing.record);
 }
 
 void QuotaKeeper::Follow(const ChangeSet& changes) {
@@ -119,7 +134,7 @@ void QuotaKeeper::FollowUse(QuotaId quota, const Amount& added) {
     Status room = standing->CheckRoom(part, 0, command_.time());
     if (room.ok()) continue;
     if (IsLeftToJob(command_.tree_job(), quota)) continue;
-    if (command_.has_tree_job() && room.code() == ErrorCode::kQuotaExceeded) {
+    if (ExplainsRefusal(command_, txn_.state()) && room.code() == ErrorCode::kQuotaExceeded) {
       room = JobExceedsQuota(txn_, *standing, part, standing->used.*part, command_.time());
     }
     if (MayRefuseForQuota(command_)) {
@@ -129,7 +144,7 @@ void QuotaKeeper::FollowUse(QuotaId quota, const Amount& added) {
       news_.set_overdrawn(quota.value);
     }
   }
-  if (standing->UpdateGraces(command_.time())) txn_.Put(schema::QuotaKey(quota), standing->record);
+  StoreGraces(*std::move(standing), command_.time(), txn_);
 }
 
 // A final refusal goes before one that may pass.

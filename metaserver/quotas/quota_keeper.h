@@ -3,6 +3,7 @@
 
 #include "cairn/v1/command.pb.h"
 #include "metaserver/books/sums.h"
+#include "metaserver/quotas/standing.h"
 #include "namespace/quota_id.h"
 #include "namespace/rows/transaction.h"
 
@@ -37,5 +38,7 @@ class QuotaKeeper {
 // Mounts forget what they know of quotas when they hear of this.
 void BeginQuotaEpoch(MetadataTransaction& txn);
 void EraseQuota(QuotaId quota, MetadataTransaction& txn);
+// Begins or ends grace periods according to the usage, and stores any change.
+void StoreGraces(Standing standing, const v1::Time& now, MetadataTransaction& txn);
 
 }  // namespace cairn

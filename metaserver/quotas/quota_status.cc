@@ -7,6 +7,7 @@
 #include "common/printable.h"
 #include "metaserver/books/bookkeeper.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -51,10 +52,51 @@ Result<std::set<QuotaId>> OwnersAskedFor(const v1::GetQuotasRequest& request, bo
   return Fail(ErrorCode::kPermission, "only root is told the quota of {}", QuotaName(quota));
 }
 
+// The nearest of `tops` and all above it become "...".
+std::string QuotaDirectoryPath(const ReadView& view, InodeId at, const std::set<InodeId>& tops) {
+  std::string path;
+  while (at != kRootInode) {
+    const Result<v1::InodeRecord> directory = LoadDirectory(view, at);
+    if (!directory || tops.contains(at) || path.size() > kMostSubjectPathBytes) {
+      path.insert(0, "...");
+      break;
+    }
+    path.insert(0, "/" + directory->name());
+    at = InodeId(directory->parent());
+  }
+  return path.empty() ? "/" : Printable(path);
+}
+
+// The reader may be confined to any export, so this names nothing that lies above one.
+std::string NameWithinExports(const ReadView& view, QuotaId quota) {
+  if (quota.is_of_owners()) return QuotaName(quota);
+  std::set<InodeId> exported;
+  const auto add = [&](std::string_view, const v1::Export& rule) {
+    exported.emplace(rule.inode());
+    return true;
+  };
+  const auto is_below_quota = [&](InodeId top) {
+    const auto above = FindQuotasAbove(view, top);
+    return top.value != quota.id() &&
+           (!above || std::ranges::count(*above, quota, &QuotaAbove::quota) > 0);
+  };
+  if (!ScanRows<v1::Export>(view, schema::kExportPrefix, schema::kExportPrefix, add).ok() ||
+      std::ranges::any_of(exported, is_below_quota)) {
+    return "a parent directory";
+  }
+  const std::string path = QuotaDirectoryPath(view, InodeId(quota.id()), exported);
+  return path == "..." ? "the exported directory" : path;
+}
+
 }  // namespace
 
 v1::QuotaSubject SubjectOf(QuotaId quota) {
   v1::QuotaSubject subject;
+  if (quota.is_default()) {
+    subject.set_kind(quota.kind() == QuotaId::Kind::kUser ? v1::QuotaSubject::DEFAULT_USER
+                                                          : v1::QuotaSubject::DEFAULT_GROUP);
+    return subject;
+  }
   subject.set_kind(static_cast<v1::QuotaSubject::Kind>(quota.kind()));
   subject.set_id(quota.id());
   return subject;
@@ -66,6 +108,7 @@ v1::QuotaStatus DescribeQuota(const Standing& standing, const v1::Time& now) {
   *status.mutable_limits() = standing.record.limits();
   *status.mutable_used() = standing.used.ToAmount();
   *status.mutable_reserved() = standing.held.ToAmount();
+  status.set_is_inherited(standing.is_inherited);
   for (const RoomPart part : kRoomParts) {
     status.set_state(std::max(status.state(), StateOf(standing, part, now)));
     if (const auto nearest = static_cast<double>(NearestLimit(standing, part)); nearest > 0) {
@@ -83,31 +126,23 @@ v1::QuotaStatus DescribeQuota(const Standing& standing, const v1::Time& now) {
 
 void AddSubjectPath(const ReadView& view, v1::QuotaSubject& subject) {
   if (subject.kind() != v1::QuotaSubject::DIRECTORY) return;
-  std::string path;
-  for (InodeId at(subject.id()); at != kRootInode;) {
-    const Result<v1::InodeRecord> directory = LoadDirectory(view, at);
-    if (!directory || path.size() > kMostSubjectPathBytes) {
-      path.insert(0, "...");
-      break;
-    }
-    path.insert(0, "/" + directory->name());
-    at = InodeId(directory->parent());
+  subject.set_path(QuotaDirectoryPath(view, InodeId(subject.id()), {}));
+}
+
+std::string QuotaAmountText(RoomPart part, uint64_t amount) {
+  if (part == &Room::inodes) return fmt::format("{} inode{}", amount, amount == 1 ? "" : "s");
+  for (const char* unit : {"KiB", "MiB", "GiB"}) {
+    amount = (amount + 1023) / 1024;
+    if (amount < 10'240) return fmt::format("{} {}", amount, unit);
   }
-  subject.set_path(path.empty() ? "/" : Printable(path));
+  return fmt::format("{} TiB", (amount + 1023) / 1024);
 }
 
 Status JobExceedsQuota(const ReadView& view, const Standing& standing, RoomPart part,
                        uint64_t needed, const v1::Time& now) {
-  const auto amount = [part](uint64_t value) {
-    if (part == &Room::inodes) return fmt::format("{} inodes", value);
-    return value < (10u << 20) ? fmt::format("{} KiB", (value + 1023) >> 10)
-                               : fmt::format("{} MiB", (value + (1u << 20) - 1) >> 20);
-  };
-  v1::QuotaSubject subject = SubjectOf(standing.id);
-  AddSubjectPath(view, subject);
   return Status::Error(ErrorCode::kQuotaExceeded, "{} would use {}, and its limit is {}",
-                       subject.path().empty() ? QuotaName(standing.id) : subject.path(),
-                       amount(needed), amount(standing.Limit(part, now)));
+                       NameWithinExports(view, standing.id), QuotaAmountText(part, needed),
+                       QuotaAmountText(part, standing.Limit(part, now)));
 }
 
 Result<v1::GetQuotasResponse> ReadQuotas(const ReadView& view, const v1::GetQuotasRequest& request,

@@ -15,7 +15,11 @@ v1::QuotaStatus DescribeQuota(const Standing& standing, const v1::Time& now);
 // Gives the subject its path if it is a directory. Of a very long one only the end is kept.
 void AddSubjectPath(const ReadView& view, v1::QuotaSubject& subject);
 
-// Returns kQuotaExceeded for a job that would raise the usage to `needed`.
+// Returns "12 inodes" or "60 MiB". Sizes are rounded up.
+std::string QuotaAmountText(RoomPart part, uint64_t amount);
+
+// Returns kQuotaExceeded for a job or transaction that would raise the usage to `needed`. The text
+// may be stored in a reply, so a change to it needs a new cluster version.
 Status JobExceedsQuota(const ReadView& view, const Standing& standing, RoomPart part,
                        uint64_t needed, const v1::Time& now);
 

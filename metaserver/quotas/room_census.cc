@@ -79,12 +79,11 @@ Status AddLargestOwners(const ReadView& view, v1::QuotaSubject::Kind kind, size_
 
 Status AddFullestQuotas(const ReadView& view, const v1::Time& now, v1::RoomUse& room) {
   std::vector<v1::QuotaStatus> quotas;
-  const auto add = [&](std::string_view key, v1::QuotaRecord record) {
-    const auto standing = StandingOf(view, {schema::KeyNumber(key.substr(1))}, std::move(record));
-    if (standing) quotas.push_back(DescribeQuota(*standing, now));
-    return true;
-  };
-  RETURN_IF_ERROR(ScanRows<v1::QuotaRecord>(view, schema::kQuotaPrefix, schema::kQuotaPrefix, add));
+  ASSIGN_OR_RETURN(const std::vector<QuotaId> ids, ListQuotaIds(view));
+  for (const QuotaId id : ids) {
+    const std::optional<Standing> standing = LoadStanding(view, id).value_or(std::nullopt);
+    if (standing && !id.is_default()) quotas.push_back(DescribeQuota(*standing, now));
+  }
   std::ranges::stable_sort(quotas, std::greater(), [](const v1::QuotaStatus& quota) {
     return std::pair(quota.state(), quota.fullness());
   });
@@ -107,7 +106,19 @@ v1::HealthItem QuotaItem(HealthCode code, const v1::QuotaStatus& quota) {
   const QuotaId id = QuotaId::Of(static_cast<QuotaId::Kind>(subject.kind()), subject.id());
   std::string text = fmt::format("{:.0f} % of its quota is used", 100 * quota.fullness());
   const bool has_grace_ended = quota.has_grace_seconds_left() && quota.grace_seconds_left() == 0;
-  if (quota.state() == v1::QuotaStatus::FULL && !has_grace_ended) {
+  bool is_at_hard_limit = quota.state() == v1::QuotaStatus::FULL && !has_grace_ended;
+  std::string usage;
+  for (const RoomPart part : kRoomParts) {
+    const uint64_t used = Room::From(quota.used()).*part;
+    const uint64_t hard = Room::From(quota.limits().hard()).*part;
+    const uint64_t soft = Room::From(quota.limits().soft()).*part;
+    if (hard == 0 && soft == 0) continue;
+    is_at_hard_limit |= hard > 0 && used >= hard;
+    usage += "; " + QuotaAmountText(part, used) + " used";
+    if (soft > 0) usage += ", soft limit " + QuotaAmountText(part, soft);
+    if (hard > 0) usage += ", hard limit " + QuotaAmountText(part, hard);
+  }
+  if (is_at_hard_limit) {
     text = "its hard limit is reached, so writes or new files fail";
   } else if (quota.has_grace_seconds_left()) {
     const uint64_t minutes = (quota.grace_seconds_left() + 59) / 60;
@@ -117,7 +128,7 @@ v1::HealthItem QuotaItem(HealthCode code, const v1::QuotaStatus& quota) {
   }
   return MakeHealthItem(code,
                         subject.path().empty() ? QuotaName(id) : "directory " + subject.path(),
-                        std::move(text));
+                        text + usage + (quota.is_inherited() ? " (default quota)" : ""));
 }
 
 }  // namespace
@@ -153,6 +164,17 @@ std::vector<v1::HealthItem> DiagnoseQuotas(const v1::RoomUse& room) {
         MakeHealthItem(code, "other quotas", fmt::format("{} more like these", count - shown)));
   }
   return items;
+}
+
+void AddCallerQuotas(const v1::GetQuotasResponse& quotas, v1::GetHealthResponse& health) {
+  for (const v1::QuotaStatus& quota : quotas.quotas()) {
+    if (quota.state() == v1::QuotaStatus::OK) continue;
+    const bool is_full = quota.state() == v1::QuotaStatus::FULL;
+    v1::HealthItem& item = *health.add_items();
+    item = QuotaItem(is_full ? HealthCode::kQuotaFull : HealthCode::kQuotaNearlyFull, quota);
+    if (quota.subject().kind() != v1::QuotaSubject::DIRECTORY) continue;
+    item.set_subject(quota.levels_up() == 0 ? "this directory" : "a parent directory");
+  }
 }
 
 void HideRoomPaths(v1::Overview& overview) {

@@ -8,6 +8,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/admin.pb.h"
+#include "cairn/v1/files.pb.h"
 #include "metaserver/replicated_state.h"
 
 namespace cairn {
@@ -18,6 +19,8 @@ Result<v1::RoomUse> CountRoom(const ReadView& view, const v1::Time& now, size_t 
 
 // Returns the items of the quotas that are full or nearly so.
 std::vector<v1::HealthItem> DiagnoseQuotas(const v1::RoomUse& room);
+// Adds such items for the result of ReadQuotas(). They have no paths.
+void AddCallerQuotas(const v1::GetQuotasResponse& quotas, v1::GetHealthResponse& health);
 // Takes the paths of directories out of the room, of those items and of the queues.
 void HideRoomPaths(v1::Overview& overview);
 

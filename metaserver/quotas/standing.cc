@@ -1,6 +1,7 @@
 #include "metaserver/quotas/standing.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "namespace/rows/rows.h"
@@ -76,6 +77,7 @@ bool Standing::UpdateGraces(const v1::Time& now) {
 }
 
 Result<Standing> StandingOf(const ReadView& view, QuotaId quota, v1::QuotaRecord record) {
+  if (quota.is_default()) return Standing{quota, std::move(record), {}, {}};
   ASSIGN_OR_RETURN(const std::string key, SumsKeyOf(view, quota));
   ASSIGN_OR_RETURN(const auto sums, LoadRow<v1::Sums>(view, key));
   ASSIGN_OR_RETURN(const auto held, LoadRow<v1::HeldRecord>(view, schema::HeldKey(quota)));
@@ -87,9 +89,41 @@ Result<Standing> StandingOf(const ReadView& view, QuotaId quota, v1::QuotaRecord
 
 Result<std::optional<Standing>> LoadStanding(const ReadView& view, QuotaId quota) {
   ASSIGN_OR_RETURN(auto record, LoadRow<v1::QuotaRecord>(view, schema::QuotaKey(quota)));
-  if (!record) return std::nullopt;
-  ASSIGN_OR_RETURN(Standing standing, StandingOf(view, quota, *std::move(record)));
+  v1::QuotaRecord effective = std::move(record).value_or(v1::QuotaRecord());
+  const bool is_inherited = !effective.has_limits();
+  if (is_inherited) {
+    if (!quota.may_inherit()) return std::nullopt;
+    const std::string key = schema::QuotaKey(QuotaId::DefaultOf(quota.kind()));
+    ASSIGN_OR_RETURN(const auto fallback, LoadRow<v1::QuotaRecord>(view, key));
+    if (!fallback) return std::nullopt;
+    *effective.mutable_limits() = fallback->limits();
+  }
+  ASSIGN_OR_RETURN(Standing standing, StandingOf(view, quota, std::move(effective)));
+  standing.is_inherited = is_inherited;
   return standing;
+}
+
+Result<std::vector<QuotaId>> ListQuotaIds(const ReadView& view, QuotaId first, size_t limit) {
+  std::set<QuotaId> found;
+  // Each scan ascends, so it ends at the first id that is too high to be kept.
+  const auto add = [&](QuotaId quota) {
+    found.insert(quota);
+    return found.size() <= limit || found.extract(*found.rbegin()).value() != quota;
+  };
+  RETURN_IF_ERROR(view.Scan(
+      schema::kQuotaPrefix, schema::QuotaKey(first),
+      [&](std::string_view key, auto) { return add({schema::KeyNumber(key.substr(1))}); }));
+  for (const QuotaId::Kind kind : {QuotaId::Kind::kUser, QuotaId::Kind::kGroup}) {
+    ASSIGN_OR_RETURN(const auto fallback, view.Get(schema::QuotaKey(QuotaId::DefaultOf(kind))));
+    if (!fallback || first >= QuotaId::DefaultOf(kind)) continue;
+    ASSIGN_OR_RETURN(const std::string start,
+                     SumsKeyOf(view, std::max(first, QuotaId::Of(kind, 1))));
+    const std::string prefix = start.substr(0, start.size() - sizeof(uint32_t));
+    RETURN_IF_ERROR(view.Scan(prefix, start, [&](std::string_view key, auto) {
+      return add(QuotaId::Of(kind, schema::KeyNumber(key.substr(1)) & UINT32_MAX));
+    }));
+  }
+  return std::vector<QuotaId>(found.begin(), found.end());
 }
 
 Result<std::vector<QuotaAbove>> FindQuotasAbove(const ReadView& view, InodeId directory) {
@@ -114,7 +148,8 @@ InodeId PlaceOf(const v1::InodeRecord& inode) {
 
 std::string QuotaName(QuotaId quota) {
   if (quota.kind() == QuotaId::Kind::kDirectory) return fmt::format("directory {}", quota.id());
-  return fmt::format("{} {}", quota.kind() == QuotaId::Kind::kUser ? "user" : "group", quota.id());
+  const std::string kind = quota.kind() == QuotaId::Kind::kUser ? "user" : "group";
+  return quota.is_default() ? "default " + kind : fmt::format("{} {}", kind, quota.id());
 }
 
 }  // namespace cairn

@@ -31,13 +31,18 @@ struct Standing {
   v1::QuotaRecord record;
   Room used;
   Room held;
-  uint64_t sessions = 0;  // So many hold something.
+  uint64_t sessions = 0;      // So many hold something.
+  bool is_inherited = false;  // The limits in `record` come from the default quota.
 };
 
-// Returns nullopt if there is no such quota.
+// Falls back to the default quota (decision 0063). Returns nullopt if no quota applies.
 Result<std::optional<Standing>> LoadStanding(const ReadView& view, QuotaId quota);
 // Completes the standing of a record that the caller has.
 Result<Standing> StandingOf(const ReadView& view, QuotaId quota, v1::QuotaRecord record);
+
+// Returns the lowest ids from `first` on, including the owners of files that inherit a default.
+Result<std::vector<QuotaId>> ListQuotaIds(const ReadView& view, QuotaId first = {},
+                                          size_t limit = SIZE_MAX);
 
 struct QuotaAbove {
   QuotaId quota;

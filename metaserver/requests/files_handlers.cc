@@ -69,6 +69,19 @@ void HandleGetQuotas(const HandlerParts& parts,
   call.Finish(ReadQuotas(*parts.state.View(), call.request(), sees_all, parts.state.Now()));
 }
 
+void HandleGetUserHealth(
+    const HandlerParts& parts,
+    const PendingRequest<v1::GetUserHealthRequest, v1::GetHealthResponse>& call) {
+  if (!parts.user_health) return call.Fail({ErrorCode::kUnimplemented, "health is not reported"});
+  v1::GetQuotasRequest request;
+  *request.mutable_caller() = call.request().caller();
+  request.set_inode(call.request().inode());
+  // Health is also reported while the usage totals are unavailable.
+  const auto quotas =
+      ReadQuotas(*parts.state.View(), request, /*sees_all_owners=*/false, parts.state.Now());
+  call.Finish(parts.user_health(quotas.value_or(v1::GetQuotasResponse())));
+}
+
 void HandleLocate(const HandlerParts& parts,
                   const PendingRequest<v1::LocateRequest, v1::WhereResponse>& call) {
   v1::WhereResponse where;
@@ -90,6 +103,7 @@ void RegisterFilesHandlers(RequestPipeline& pipeline) {
   pipeline.Serve(v1::FILES_READ_CHANGES, Effect::kQuery, HandleReadChanges);
   pipeline.Serve(v1::FILES_GET_USAGE, Effect::kQuery, HandleGetUsage);
   pipeline.Serve(v1::FILES_GET_QUOTAS, Effect::kQuery, HandleGetQuotas);
+  pipeline.Serve(v1::FILES_GET_USER_HEALTH, Effect::kQuery, HandleGetUserHealth);
   pipeline.Serve(v1::FILES_LOCATE, Effect::kQuery, HandleLocate);
   pipeline.Serve(v1::FILES_LIST_FROZEN_TREES, Effect::kQuery, HandleListFrozenTrees);
 }

@@ -1,6 +1,8 @@
 // What the handlers of the Metadata service work with. MetadataService owns or outlives all of it.
 #pragma once
 
+#include <functional>
+
 #include "metaserver/access/authorizer.h"
 #include "metaserver/requests/batch_check.h"
 #include "metaserver/requests/cluster_view.h"
@@ -14,10 +16,18 @@
 
 namespace cairn {
 
+namespace v1 {
+class GetHealthResponse;
+class GetQuotasResponse;
+}  // namespace v1
+
 class ChangeFeed;
 class Coordination;
 class Snapshots;
 class TreeJobRunner;
+
+// Returns the health report for an ordinary user to whom these quotas apply.
+using UserHealthQuery = std::function<Result<v1::GetHealthResponse>(const v1::GetQuotasResponse&)>;
 
 struct HandlerParts {
   ReplicatedState& state;
@@ -40,6 +50,7 @@ struct HandlerParts {
   Coordination& coordination;
   Snapshots& snapshots;
   TreeJobRunner& tree_jobs;
+  const UserHealthQuery& user_health;
 };
 
 }  // namespace cairn

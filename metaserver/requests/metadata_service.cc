@@ -29,10 +29,10 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
       tree_jobs_(std::make_unique<TreeJobRunner>(TreeJobRunner::Parts{
           state, leases, proposer_, snapshots_->taker(), snapshots_->cold_files(), sessions.clock(),
           sessions, orphans_, space, snapshots_->loop()})),
-      parts_{state,         sessions,    notices,        leases,      space,
-             groups,        authorizer_, quotas_,        proposer_,   replies_,
-             tokens_,       orphans_,    keeper_,        grants_,     batches_,
-             loss_reports_, *feed_,      *coordination_, *snapshots_, *tree_jobs_} {}
+      parts_{state,       sessions,    notices,     leases,        space,   groups,
+             authorizer_, quotas_,     proposer_,   replies_,      tokens_, orphans_,
+             keeper_,     grants_,     batches_,    loss_reports_, *feed_,  *coordination_,
+             *snapshots_, *tree_jobs_, user_health_} {}
 
 MetadataService::~MetadataService() {
   feed_->Stop();

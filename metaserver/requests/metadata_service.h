@@ -18,6 +18,8 @@ class MetadataService {
   ~MetadataService();
 
   void Register(Dispatcher& dispatcher) const;
+  // REQUIRES: no request is served yet.
+  void SetUserHealthQuery(const UserHealthQuery& query) { user_health_ = query; }
 
   SessionKeeper& keeper() { return keeper_; }
   Proposer& proposer() { return proposer_; }
@@ -42,6 +44,7 @@ class MetadataService {
   const std::unique_ptr<Coordination> coordination_;
   const std::unique_ptr<Snapshots> snapshots_;
   const std::unique_ptr<TreeJobRunner> tree_jobs_;
+  UserHealthQuery user_health_;
   const HandlerParts parts_;
 };
 

@@ -21,6 +21,7 @@ namespace cairn {
 namespace v1 {
 class CreateSnapshotRequest;
 class DiffSnapshotsRequest;
+class GetUserHealthRequest;
 class ListSnapshotsRequest;
 class ReadChangesRequest;
 class RemoveSnapshotRequest;
@@ -83,6 +84,7 @@ class RequestPipeline {
     // These read only what is committed, and so disturb no mount.
     if constexpr (std::is_same_v<Request, v1::ReadChangesRequest> ||
                   std::is_same_v<Request, v1::PeekRequest> ||
+                  std::is_same_v<Request, v1::GetUserHealthRequest> ||
                   std::is_same_v<Request, v1::FindQuotasRequest> ||
                   std::is_same_v<Request, v1::TakeAllowancesRequest>) {
       return {};

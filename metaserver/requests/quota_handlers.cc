@@ -25,8 +25,8 @@ Result<v1::FindQuotasResponse> FindQuotas(const ReadView& view,
   response.set_directory(PlaceOf(inode).value);
   for (const QuotaAbove& each : above) response.add_directories(each.quota.value);
   for (const uint64_t owner : request.owners()) {
-    ASSIGN_OR_RETURN(const auto row, view.Get(schema::QuotaKey({owner})));
-    if (row) response.add_owners(owner);
+    ASSIGN_OR_RETURN(const std::optional<Standing> standing, LoadStanding(view, {owner}));
+    if (standing) response.add_owners(owner);
   }
   return response;
 }

@@ -35,5 +35,25 @@ TEST(HealthItemTest, TheWorstItemGivesTheHeadline) {
   EXPECT_EQ(HealthHeadline(items), "Some data is down to its last copy.");
 }
 
+TEST(HealthItemTest, UsersSeeTheWorstSeverityOfEachClusterProblemAndNoPath) {
+  HealthItems items;
+  *items.Add() = AsError(MakeHealthItem(HealthCode::kCertExpiring, "/secret", "/secret"));
+  *items.Add() = MakeHealthItem(HealthCode::kCertExpiring, "", "");
+  *items.Add() = MakeHealthItem(HealthCode::kQuotaFull, "/secret", "");
+  const HealthItems shown = SummarizeForUsers(items);
+  ASSERT_EQ(shown.size(), 1);
+  EXPECT_EQ(shown[0].severity(), "error");
+  EXPECT_THAT(shown[0].DebugString(), ::testing::Not(HasSubstr("secret")));
+}
+
+TEST(HealthItemTest, ACodeOfANewerReleaseConcernsTheClusterAndAQuotaDoesNot) {
+  HealthItems items;
+  *items.Add() = MakeHealthItem(HealthCode::kQuotaFull, "", "");
+  items.Add()->set_code("NEWER");
+  KeepClusterItems(items);
+  ASSERT_EQ(items.size(), 1);
+  EXPECT_EQ(items[0].code(), "NEWER");
+}
+
 }  // namespace
 }  // namespace cairn

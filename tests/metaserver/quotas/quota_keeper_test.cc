@@ -192,6 +192,42 @@ TEST_F(QuotaTest, RuleQ1AllowancesAndUseStayWithinTheLimitTogether) {
   EXPECT_EQ(fs_.MakeFile("/b/f"), Code::kOk);
 }
 
+constexpr QuotaId kDefaultUserQuota = QuotaId::DefaultOf(QuotaId::Kind::kUser);
+
+TEST_F(QuotaTest, TheDefaultLimitsAllButRootAndUsersWithTheirOwnQuota) {
+  ASSERT_EQ(Limit(kDefaultUserQuota, {kMebibyte, 1}), Code::kOk);
+  ASSERT_EQ(Limit(QuotaId::OfUser(8), {.inodes = 5}), Code::kOk);
+  Store("/b/f", 2);
+  EXPECT_EQ(fs_.Chown("/b/f", 7, 7), Code::kQuotaExceeded);
+  EXPECT_EQ(fs_.Chown("/b/f", 8, 8), Code::kOk);
+  ASSERT_EQ(Limit(kDefaultUserQuota, {2 * kMebibyte, 1}), Code::kOk);
+  EXPECT_EQ(fs_.Chown("/b/f", 7, 7), Code::kOk);
+  EXPECT_THAT(ValueOf(ListQuotaIds(*fs_.store().View(), {}, 2)),
+              ::testing::ElementsAre(QuotaId::OfUser(7), QuotaId::OfUser(8)));
+}
+
+TEST_F(QuotaTest, AnInheritedGraceBeginsAndEndsWithTheDefault) {
+  const QuotaId user = QuotaId::OfUser(7);
+  Store("/b/f", 2);
+  ASSERT_EQ(fs_.Chown("/b/f", 7, 7), Code::kOk);
+  ASSERT_EQ(Limit(kDefaultUserQuota, {}, {.bytes = kMebibyte}), Code::kOk);
+  EXPECT_TRUE(StandingAt(user).record.has_bytes_over_since());
+  v1::QuotaChange removal;
+  removal.set_remove(true);
+  EXPECT_EQ(Change(user, removal), Code::kNotFound);
+  EXPECT_EQ(Change(kDefaultUserQuota, removal), Code::kOk);
+  EXPECT_FALSE(fs_.Find<v1::QuotaRecord>(schema::QuotaKey(user)));
+  EXPECT_EQ(Summary().count(), 0u);
+}
+
+TEST_F(QuotaTest, ADefaultNeedsClusterVersion4) {
+  BooksNamespace old(3);
+  v1::Command command;
+  command.mutable_set_quota()->set_quota(kDefaultUserQuota.value);
+  command.mutable_set_quota()->mutable_change()->set_inodes(1);
+  EXPECT_EQ(old.Run(command), Code::kInvalidArgument);
+}
+
 TEST_F(QuotaTest, DfShowsTheNearestQuotaAndTheLeastThatIsFree) {
   Store("/a/f", 6);
   Store("/a/in/f", 1);
