@@ -10,7 +10,6 @@
 #include "cli/connection/admin_client.h"
 #include "cli/files/mount_caller.h"
 #include "cli/files/owner_names.h"
-#include "cli/output/quantities.h"
 #include "cli/quotas/quota_limits.h"
 #include "cli/quotas/quota_text.h"
 #include "cli/verb.h"
@@ -18,6 +17,7 @@
 #include "common/mount_table.h"
 #include "common/printable.h"
 #include "common/retry.h"
+#include "common/units.h"
 
 namespace cairn {
 namespace {
