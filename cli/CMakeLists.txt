@@ -10,9 +10,9 @@ cairn_library(cairn_cli
     chunkservers/server_maintenance.cc chunkservers/server_remove.cc chunkservers/server_show.cc
     chunkservers/server_undrain.cc chunkservers/disk_readmit.cc chunkservers/readmit.cc
     chunkservers/removal_loss.cc files/copies.cc files/risk_text.cc files/search_pages.cc
-    monitoring/health_files.cc
+    monitoring/health_files.cc monitoring/health_through_mount.cc
     connection/admin_client.cc connection/cluster_lookup.cc connection/server_processes.cc
-    connection/survey.cc
+    connection/survey.cc connection/server_argument.cc
     coordination/contents.cc coordination/freeze.cc coordination/get_put.cc
     coordination/guarded_command.cc coordination/lock_run.cc coordination/queue_verbs.cc
     coordination/job_failure.cc coordination/lock_file.cc coordination/output_tail.cc
@@ -55,6 +55,8 @@ cairn_library(cairn_cli
     setup/config_verbs.cc setup/upgrade_state.cc setup/upgrade_verbs.cc
     tls/certificates.cc tls/tls_init_ca.cc tls/tls_issue.cc tls/tls_renew.cc tls/tls_status.cc
     tls/tls_verbs.cc
+          diagnosis/doctor.cc diagnosis/findings.cc diagnosis/host_checks.cc diagnosis/mount_report.cc
+          diagnosis/report_text.cc diagnosis/stats.cc mounts/umount_blockers.cc
   DEPS cairn_grpc cairn_health cairn_rpc cairn_common cairn_proto absl::int128 absl::strings CLI11::CLI11 OpenSSL::Crypto
        nlohmann_json::nlohmann_json)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "cli/connection/server_argument.h"
 #include "cli/coordination/guarded_command.h"
 #include "cli/help.h"
 #include "cli/verb.h"
@@ -110,6 +111,8 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddHealthVerb(app, chosen);
   AddDfVerb(app, chosen);
   AddTopVerb(app, chosen);
+  AddStatsVerb(app, chosen);
+  AddDoctorVerb(app, chosen);
   for (const FileVerb& verb : kFileVerbs) verb.second(app, chosen);
   AddEventsVerb(app, chosen);
   AddFsckVerb(app, chosen);
@@ -221,7 +224,9 @@ Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& 
   } catch (const CLI::ParseError& error) {
     return Fail(ErrorCode::kInvalidArgument, "{}", ExplainUsageError(app, error));
   }
-  return chosen(console);
+  Result<ExitCode> result = chosen(console);
+  if (!result) return Fail(NameRefusedCommand(app, result.error()));
+  return result;
 }
 }  // namespace
 
@@ -255,9 +260,9 @@ CLI::Option* AddTextOption(CLI::App& verb, const std::string& name,
 
 void AddServerArgument(CLI::App& verb, DiskTarget& server) {
   server.one_disk = false;
-  verb.add_option("server", server.id, "Its id, as 'cairn server ls' shows it")
+  verb.add_option("server", server.argument, "Number or host, from 'cairn server ls'")
       ->required()
-      ->check(ListedNumberOf("server", "server ls"));
+      ->check(ServerNumberOrHost());
 }
 
 void AddDiskArgument(CLI::App& verb, DiskTarget& disk) {

@@ -30,7 +30,7 @@ std::vector<VerbGroup> VerbGroups() {
           {"Work together", {"get", "put", "txn", "lock", "register", "queue", "freeze", "thaw"}},
           {"Servers and disks", {"server", "disk", "meta"}},
           {"Check and repair", {"repair", "scrub", "fsck"}},
-          {"Look into a problem", {"log", "bench", "debug"}}};
+          {"Look into a problem", {"doctor", "stats", "log", "bench", "debug"}}};
 }
 
 std::string HelpRow(const std::string& name, const std::string& description) {

@@ -61,6 +61,8 @@ void AddTrashVerbs(CLI::App& app, Action& chosen);
 void AddTrashRestoreVerb(CLI::App& trash, Action& chosen);
 void AddCopiesVerb(CLI::App& app, Action& chosen);
 void AddTopVerb(CLI::App& app, Action& chosen);
+void AddStatsVerb(CLI::App& app, Action& chosen);
+void AddDoctorVerb(CLI::App& app, Action& chosen);
 void AddBenchVerb(CLI::App& app, Action& chosen);
 void AddLogLevelVerb(CLI::App& log, Action& chosen);
 void AddDebugBundleVerb(CLI::App& debug, Action& chosen);

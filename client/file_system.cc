@@ -25,6 +25,7 @@
 #include "client/metadata_operations.h"
 #include "client/range_operations.h"
 #include "client/selective_sync.h"
+#include "client/server_observer.h"
 #include "client/unleased/feed_lag.h"
 #include "client/unleased/unleased_names.h"
 #include "client/unleased/unleased_opens.h"
@@ -341,6 +342,15 @@ class Mount final : public MountedFileSystem {
   }
   std::string DescribePath(InodeId inode) override {
     return Printable(session_.names().PathOf(inode));
+  }
+  void ObserveServers(const Observation& observation, v1::MountReport& report) override {
+    ServerObserver(parts_, *channels_, leader_).Run(observation, report);
+  }
+  std::vector<DirtyFile> ListDirtyFiles() override {
+    std::vector<DirtyFile> dirty;
+    for (const FileWriterPtr& file : files_.Dirty())
+      dirty.push_back({file->id(), file->tokens().Writer().uid(), file->BufferedBytes()});
+    return dirty;
   }
   uint64_t LastLoss() override { return session_.losses().newest(); }
   bool IsSettled(InodeId inode) override { return write_back_.IsSettled(inode); }

@@ -25,6 +25,10 @@
 
 namespace cairn {
 
+namespace v1 {
+class MountReport;
+}  // namespace v1
+
 // Identifies the caller. Its groups are fetched only where they can matter.
 struct Identity {
   uint32_t uid = 0;
@@ -403,6 +407,21 @@ class MountedFileSystem {
   virtual std::vector<InodeId> ListUnconfirmed(const WrittenFiles& /*files*/) { return {}; }
   // Returns the printable path in the cluster, as far as the mount knows it.
   virtual std::string DescribePath(InodeId /*inode*/) { return ""; }
+  struct Observation {
+    Duration interval{};
+    bool probes_servers = false;
+    std::function<void()> on_begin;
+    // Runs when the interval ends, and returns the files whose lock holders are wanted.
+    std::function<std::vector<InodeId>()> on_end;
+  };
+  // Watches the connections, and then asks the leader. Takes at most 5 s longer than the interval.
+  virtual void ObserveServers(const Observation& /*observation*/, v1::MountReport& /*report*/) {}
+  struct DirtyFile {
+    InodeId inode;
+    uint32_t writer_uid = 0;
+    uint64_t bytes = 0;
+  };
+  virtual std::vector<DirtyFile> ListDirtyFiles() { return {}; }
   virtual uint64_t LastLoss() { return 0; }
   // Returns whether the file is closed and on disk, and has lost nothing.
   virtual bool IsSettled(InodeId /*inode*/) { return true; }

@@ -8,6 +8,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "common/await.h"
+#include "common/call_trace.h"
 #include "common/clock.h"
 #include "common/hash.h"
 #include "common/retry.h"
@@ -20,6 +21,7 @@ namespace cairn {
 class Backoff {
  public:
   Duration Next() {
+    ++CallTrace::OfThread()->retries;
     Duration base = std::min(kFirst * (1 << std::min(tries_++, 10)), kLongest);
     return base * 3 / 4 + base / 2 * static_cast<int64_t>(Spread() % 1024) / 1024;
   }

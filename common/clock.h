@@ -13,6 +13,10 @@ namespace cairn {
 
 using Duration = std::chrono::nanoseconds;
 
+constexpr uint64_t WholeMicroseconds(Duration time) {
+  return time.count() < 0 ? 0 : static_cast<uint64_t>(time / std::chrono::microseconds(1));
+}
+
 // A point on CLOCK_BOOTTIME of this machine. Meaningless on any other.
 struct BootTime {
   Duration since_boot{0};

@@ -47,6 +47,8 @@ inline constexpr uint32_t kRetiredGroupsClusterVersion = 4;
 // From this version on commands respect capabilities, sticky queues and the former places of
 // directories, the feed records arrivals, and lost writes mark their file (decisions 0061, 0062).
 inline constexpr uint32_t kSharedHostsClusterVersion = 4;
+// From this version on there are default quotas, and a transaction's quota error has a path.
+inline constexpr uint32_t kDefaultQuotasClusterVersion = 4;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

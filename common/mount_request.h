@@ -117,6 +117,17 @@ inline constexpr char kFailureAttribute[] = "user.cairn.failure";
 // EOPNOTSUPP: the cluster's version has no tokens.
 inline constexpr unsigned kLockTokenRequest = _IOR(0xCA, 0x51, uint64_t);
 
+// Reading one of these attributes, with a number of milliseconds appended, observes the mount for
+// that long and yields a v1::MountReport. The second also probes all servers. They need no open(2),
+// and so work without a metaserver. EBUSY: the user has too many observations running.
+inline constexpr char kStatsAttribute[] = "system.cairn.stats.";
+inline constexpr char kDoctorAttribute[] = "system.cairn.doctor.";
+inline constexpr Duration kShortestObservation = std::chrono::milliseconds(100);
+inline constexpr Duration kLongestObservation = std::chrono::seconds(10);
+inline constexpr size_t kMaxReportBytes = 64 << 10;  // The kernel's limit for an attribute.
+// With "LEVEL.SECONDS" appended, this one changes the log level and yields the configured one.
+inline constexpr char kLogLevelAttribute[] = "system.cairn.log_level.";
+
 // This extended attribute tells in seconds, as text, how old what the mount shows of an inode may
 // be. It is not listed.
 inline constexpr char kAgeAttribute[] = "system.cairn.age";

@@ -55,13 +55,15 @@ void CallWatch::Stop() {
 }
 
 std::shared_ptr<const Cancellation> CallWatch::Began(uint64_t call, uint32_t caller,
-                                                     uint32_t opcode, InodeId inode) {
+                                                     uint32_t opcode, InodeId inode, uint32_t uid) {
   auto cancellation = std::make_shared<Cancellation>();
-  const Request request{opcode, inode, SystemClock().Now()};
+  const Request request{opcode, inode, SystemClock().Now(), caller, uid};
+  const std::shared_ptr<CallTrace>& trace = CallTrace::OfThread();
+  trace->Reset();
   absl::MutexLock lock(&mu_);
   uint32_t patience = opcode == FUSE_SETLKW ? kLockPatience : kPatience;
   if (opcode == FUSE_IOCTL) patience = kIoctlPatience;
-  calls_[call] = {caller, patience, false, request, cancellation};
+  calls_[call] = {patience, false, request, cancellation, trace};
   return cancellation;
 }
 
@@ -72,6 +74,21 @@ std::optional<CallWatch::Request> CallWatch::Answered(uint64_t call) {
   const auto abandoned = abandoned_.extract(call);
   lock.Release();  // Its handles are destroyed without the lock.
   return std::nullopt;
+}
+
+std::vector<CallWatch::Waiting> CallWatch::ListWaiting() {
+  std::vector<Waiting> waiting;
+  absl::ReleasableMutexLock lock(&mu_);
+  for (const auto& [id, call] : calls_) {
+    // The thread that has read a lock request goes on to serve others.
+    const WaitCause cause =
+        call.request.opcode == FUSE_SETLKW ? WaitCause::kNone : call.trace->cause.load();
+    if (call.request.opcode != FUSE_IOCTL && cause != WaitCause::kSampling)
+      waiting.push_back({call.request, cause});
+  }
+  lock.Release();
+  std::ranges::sort(waiting, {}, [](const Waiting& call) { return call.request.began.since_boot; });
+  return waiting;
 }
 
 void CallWatch::KeepForAbandoned(InodeId inode, const std::shared_ptr<void>& handle) {
@@ -89,7 +106,7 @@ bool CallWatch::IsWaiting(uint32_t caller) {
   // These two can wait indefinitely, and follow no path.
   return std::any_of(calls_.begin(), calls_.end(), [&](const auto& call) {
     const uint32_t opcode = call.second.request.opcode;
-    return call.second.caller == caller && opcode != FUSE_SETLKW && opcode != FUSE_IOCTL;
+    return call.second.request.thread == caller && opcode != FUSE_SETLKW && opcode != FUSE_IOCTL;
   });
 }
 
@@ -107,7 +124,8 @@ void CallWatch::Interrupted(uint64_t call) {
 void CallWatch::AllowInterrupt(uint32_t caller) {
   absl::MutexLock lock(&mu_);
   for (auto& [id, call] : calls_) {
-    if (call.caller == caller && call.request.opcode == FUSE_IOCTL) call.ends_at_any_signal = true;
+    if (call.request.thread == caller && call.request.opcode == FUSE_IOCTL)
+      call.ends_at_any_signal = true;
   }
 }
 
@@ -126,7 +144,7 @@ std::vector<uint64_t> CallWatch::TakeAbandoned() {
   std::vector<uint64_t> abandoned;
   for (const auto& [id, call] : waiting) {
     if ((call.interrupted && call.ends_at_any_signal) ||
-        WasKilled(call.caller).value_or(call.interrupted))
+        WasKilled(call.request.thread).value_or(call.interrupted))
       abandoned.push_back(id);
     // Any signal ends the wait for a lock, even if a hard mount cannot reach a metaserver.
     if (call.interrupted && call.request.opcode == FUSE_SETLKW) call.cancellation->Cancel();

@@ -13,6 +13,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "common/call_trace.h"
 #include "common/cancellation.h"
 #include "common/clock.h"
 #include "common/ids.h"
@@ -36,12 +37,20 @@ class CallWatch {
 
   // `caller` is a thread as the kernel names it to us; 0: not known, or of nobody.
   std::shared_ptr<const Cancellation> Began(uint64_t call, uint32_t caller, uint32_t opcode,
-                                            InodeId inode = InodeId());
+                                            InodeId inode = InodeId(), uint32_t uid = 0);
   struct Request {
     uint32_t opcode = 0;
     InodeId inode;
     BootTime began;
+    uint32_t thread = 0;
+    uint32_t uid = 0;
   };
+  struct Waiting {
+    Request request;
+    WaitCause cause = WaitCause::kNone;
+  };
+  // Returns the unanswered system calls, oldest first. Commands, which may idle, are left out.
+  std::vector<Waiting> ListWaiting();
   // Returns what the call was, unless it is unknown or was answered in its caller's place.
   std::optional<Request> Answered(uint64_t call);
   bool IsWaiting(uint32_t caller);
@@ -58,11 +67,11 @@ class CallWatch {
 
  private:
   struct Call {
-    uint32_t caller = 0;
     uint32_t patience = 0;  // looks to pass before it is of interest
     bool interrupted = false;
     Request request;
     std::shared_ptr<Cancellation> cancellation;
+    std::shared_ptr<const CallTrace> trace;
     bool ends_at_any_signal = false;
   };
   struct Abandoned {

@@ -20,13 +20,6 @@ std::string ProcPathOfCaller(std::string_view name) {
   return fmt::format("/proc/{}/{}", KernelLink::CallingThread(), name);
 }
 
-// Capabilities in another user namespace cover only the users that are mapped there.
-bool CallerOverridesPermissions() {
-  constexpr uint64_t kNeeded = 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER | 1U << CAP_CHOWN;
-  return (NumberIn(ReadProcFile(ProcPathOfCaller("status")), "CapEff", 16) & kNeeded) == kNeeded &&
-         ReadProcFile(ProcPathOfCaller("uid_map")) == ReadProcFile("/proc/self/uid_map");
-}
-
 bool CallersRootMayLieOn(const std::string& device) {
   struct statx root{};
   return ::statx(AT_FDCWD, ProcPathOfCaller("root").c_str(), AT_STATX_DONT_SYNC, 0, &root) != 0 ||
@@ -48,6 +41,13 @@ Result<InodeId> FindCoveredInode(const MountContext& context, const Identity& wh
 }
 
 }  // namespace
+
+// Capabilities in another user namespace cover only the users that are mapped there.
+bool CallerOverridesPermissions() {
+  constexpr uint64_t kNeeded = 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER | 1U << CAP_CHOWN;
+  return (NumberIn(ReadProcFile(ProcPathOfCaller("status")), "CapEff", 16) & kNeeded) == kNeeded &&
+         ReadProcFile(ProcPathOfCaller("uid_map")) == ReadProcFile("/proc/self/uid_map");
+}
 
 Result<Identity> IdentifyCommandCaller(fuse_req_t request) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));

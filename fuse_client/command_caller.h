@@ -20,4 +20,7 @@ Result<CoveredInodes> FindCoveredInodes(fuse_req_t request, const Identity& who)
 // Lets any signal end the request.
 void AllowInterrupt(fuse_req_t request);
 
+// Returns whether the caller of the current request has the capabilities of root on this host.
+bool CallerOverridesPermissions();
+
 }  // namespace cairn::fuse

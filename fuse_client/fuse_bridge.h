@@ -14,6 +14,7 @@
 #include "fuse_client/directory_nodes.h"
 #include "fuse_client/handle_owner.h"
 #include "fuse_client/write_scopes.h"
+#include "monitoring/diagnostics.h"
 
 namespace cairn::fuse {
 
@@ -29,6 +30,7 @@ struct MountContext {
   Duration timeout{};  // for writing back
   MountEnd* end = nullptr;  // may be null
   bool allows_commands = true;
+  Diagnostics* diagnostics = nullptr;  // If it is set, so is the meter.
   HandleOwner handles{};
   std::shared_ptr<ReplyGate> late_replies = std::make_shared<ReplyGate>();
   ChangeKeys change_keys{};

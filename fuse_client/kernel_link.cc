@@ -202,7 +202,8 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
   const InodeId inode = link.InodeOfNode(header.nodeid);
   calling_thread = header.pid;
   std::shared_ptr<const Cancellation> call;
-  if (IsAnswered(header)) call = link.calls_.Began(header.unique, header.pid, header.opcode, inode);
+  if (IsAnswered(header))
+    call = link.calls_.Began(header.unique, header.pid, header.opcode, inode, header.uid);
   // The kernel drops a page whose writeback fails, so that must outlast any caller.
   Cancellation::BindToThread(WrittenBackBy(message) == InodeId() ? std::move(call) : nullptr);
   if (IsAwaited(header)) link.names_.OnRequest(header.pid);
@@ -224,7 +225,7 @@ ssize_t KernelLink::Write(int descriptor, iovec* pieces, int count, void* user_d
   link.AdaptReply(all);
   const std::optional<CallWatch::Request> request = link.calls_.Answered(call);
   if (request.has_value() && link.meter_ != nullptr) {
-    link.meter_->Record(request->opcode, request->inode, SystemClock().Now() - request->began, all);
+    link.meter_->Record(*request, all);
   }
   const int error = -static_cast<const fuse_out_header*>(pieces[0].iov_base)->error;
   if (request.has_value()) link.NoteReply(request->opcode, error);

@@ -37,7 +37,12 @@ class KernelLink {
   // `root` is what the kernel's inode 1 stands for: the directory that is mounted.
   // `meter` may be null.
   KernelLink(InodeId root, const Squash& squash, RequestMeter* meter = nullptr)
-      : root_(root), squash_(squash), meter_(meter) {}
+      : root_(root), squash_(squash), meter_(meter) {
+    if (meter_ != nullptr) meter_->SetCalls(&calls_);
+  }
+  ~KernelLink() {
+    if (meter_ != nullptr) meter_->SetCalls(nullptr);
+  }
 
   // From now on all that `session` reads and writes passes through here.
   // REQUIRES: it is mounted as `device` and not served yet, and its user data is a MountContext
@@ -58,6 +63,7 @@ class KernelLink {
   KernelNames& names() { return names_; }
   DirectoryNodes& nodes() { return nodes_; }
   CallWatch& calls() { return calls_; }
+  RequestMeter* meter() { return meter_; }
   PathRetries& retries() { return retries_; }
   LockFence& lock_fence() { return lock_fence_; }
   // Returns who made the request that this thread serves. Unlike libfuse, it also names a caller

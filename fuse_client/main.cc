@@ -137,6 +137,7 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
   if (line.IsForOthers()) RETURN_IF_ERROR(staging.Make());
   const std::string& place = line.IsForOthers() ? staging.path() : mount_point;
   ASSIGN_OR_RETURN(Descriptor alone, fuse::ClearMountPoint(place, line.source));
+  Diagnostics diagnostics(/*configuration=*/"", arguments.log.level, Probes());
   Status settled;
   const pthread_t server = pthread_self();
   const auto answering = [&] {
@@ -149,10 +150,10 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
     alone = Descriptor();
     background.TellSuccess();
   };
-  RETURN_IF_ERROR(
-      fuse::ServeMount(files, {line.ListedSource(), place, arguments.kernel, answering, root,
-                               arguments.squash, arguments.mount.timeout, &meter, &end,
-                               arguments.mount.transport.hard, arguments.allows_commands}));
+  RETURN_IF_ERROR(fuse::ServeMount(
+      files, {line.ListedSource(), place, arguments.kernel, answering, root, arguments.squash,
+              arguments.mount.timeout, &meter, &end, arguments.mount.transport.hard,
+              arguments.allows_commands, &diagnostics}));
   return settled;
 }
 

@@ -244,8 +244,13 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
 Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   Greeter greeter(options);
   KernelLink link(options.root, options.squash, options.meter);
-  MountContext context{files, [&greeter] { greeter.Start(); }, &link, options.timeout,
-                       options.end, options.allows_commands};
+  MountContext context{files,
+                       [&greeter] { greeter.Start(); },
+                       &link,
+                       options.timeout,
+                       options.end,
+                       options.allows_commands,
+                       options.diagnostics};
   Arguments arguments(options);
   fuse_lowlevel_ops operations = Operations();
   fuse_session* session =

@@ -10,6 +10,7 @@
 #include "fuse_client/mount_end.h"
 #include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
+#include "monitoring/diagnostics.h"
 
 namespace cairn::fuse {
 
@@ -26,6 +27,7 @@ struct SessionOptions {
   MountEnd* end = nullptr;                      // may be null
   bool hard = false;
   bool allows_commands = true;
+  Diagnostics* diagnostics = nullptr;  // If it is set, so is the meter.
 };
 
 // Mounts, serves until unmounted or told by SIGTERM or SIGINT, unmounts. Callbacks run on libfuse's

@@ -1,11 +1,13 @@
 #include "fuse_client/request_meter.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "fuse_client/kernel_messages.h"
+#include "fuse_client/request_sample.h"
 
 namespace cairn::fuse {
 namespace {
@@ -40,16 +42,73 @@ std::vector<std::string> RequestNames() {
 RequestMeter::RequestMeter()
     : requests_("cairn_mount_request", "requests from the kernel", "operation", RequestNames()) {}
 
-void RequestMeter::Record(uint32_t opcode, InodeId inode, Duration duration,
-                          std::span<const iovec> reply) {
+std::string OperationName(uint32_t opcode) {
+  static const std::vector<std::string> kNames = RequestNames();
+  return opcode < kNames.size() && !kNames[opcode].empty() ? kNames[opcode] : "other";
+}
+
+void RequestMeter::Record(const CallWatch::Request& request, std::span<const iovec> reply) {
+  const CallTrace& trace = *CallTrace::OfThread();
+  if (trace.cause == WaitCause::kSampling) return;
   const auto& header = *static_cast<const fuse_out_header*>(reply[0].iov_base);
+  const uint32_t opcode = request.opcode;
+  const void* body = header.error == 0 && reply.size() > 1 ? reply[1].iov_base : nullptr;
+  AnsweredRequest answered{request};
+  const Duration duration = clock_.Now() - request.began;
   // That a name or an attribute does not exist is an ordinary answer.
-  requests_.Record(opcode, duration,
-                   header.error != 0 && header.error != -ENOENT && header.error != -ENODATA);
-  const uint64_t read = opcode == FUSE_READ ? header.len - sizeof(header) : 0;
-  const bool wrote = opcode == FUSE_WRITE && header.error == 0 && reply.size() > 1;
-  activity_.Count(inode, read,
-                  wrote ? static_cast<const fuse_write_out*>(reply[1].iov_base)->size : 0);
+  if (header.error != -ENOENT && header.error != -ENODATA) answered.error = -header.error;
+  if (opcode == FUSE_READ) answered.read_bytes = header.len - sizeof(header);
+  if (opcode == FUSE_WRITE && body != nullptr)
+    answered.written_bytes = static_cast<const fuse_write_out*>(body)->size;
+  requests_.Record(opcode, duration, answered.error != 0);
+  activity_.Count(request.inode, answered.read_bytes, answered.written_bytes);
+  // These two may idle for any time, and another thread answers them.
+  if (opcode != FUSE_SETLKW && opcode != FUSE_IOCTL) {
+    activity_.CountLatency(duration);
+    answered.retries = trace.retries;
+  }
+  if (!has_samples_) return;
+  answered.latency = duration;
+  answered.has_waited = trace.waits > 0;
+  if (opcode == FUSE_LOOKUP && body != nullptr)
+    answered.found = InodeId(static_cast<const fuse_entry_out*>(body)->attr.ino);
+  const absl::ReaderMutexLock lock(&mu_);
+  for (const std::shared_ptr<RequestSample>& sample : samples_) sample->Add(answered);
+}
+
+bool RequestMeter::AddSample(const std::shared_ptr<RequestSample>& sample) {
+  constexpr int kMaxSamplesPerUser = 4;
+  const absl::MutexLock lock(&mu_);
+  const auto is_of_viewer = [&](const auto& other) {
+    return other->viewer().uid == sample->viewer().uid;
+  };
+  if (std::ranges::count_if(samples_, is_of_viewer) >= kMaxSamplesPerUser) return false;
+  samples_.push_back(sample);
+  has_samples_ = true;
+  return true;
+}
+
+void RequestMeter::RemoveSample(const std::shared_ptr<RequestSample>& sample) {
+  const absl::MutexLock lock(&mu_);
+  std::erase(samples_, sample);
+  has_samples_ = !samples_.empty();
+}
+
+void RequestMeter::SetCalls(CallWatch* calls) {
+  const absl::MutexLock lock(&mu_);
+  calls_ = calls;
+}
+
+v1::ActivityReport RequestMeter::Report() {
+  v1::ActivityReport report = activity_.Report();
+  const absl::ReaderMutexLock lock(&mu_);
+  if (calls_ == nullptr) return report;
+  std::vector<CallWatch::Waiting> waiting = calls_->ListWaiting();
+  std::erase_if(waiting, [](const auto& call) { return call.request.opcode == FUSE_SETLKW; });
+  report.set_waiting_calls(static_cast<uint32_t>(waiting.size()));
+  if (!waiting.empty())
+    report.set_oldest_wait_us(WholeMicroseconds(clock_.Now() - waiting.front().request.began));
+  return report;
 }
 
 void RequestMeter::Collect(Scrape& scrape) const {

@@ -3,15 +3,25 @@
 
 #include <sys/uio.h>
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 #include <span>
+#include <string>
+#include <vector>
 
 #include "common/clock.h"
 #include "common/ids.h"
+#include "fuse_client/call_watch.h"
 #include "monitoring/activity_counter.h"
 #include "monitoring/metrics.h"
 
 namespace cairn::fuse {
+
+class RequestSample;
+
+// Variants of one operation share a name.
+std::string OperationName(uint32_t opcode);
 
 // What the kernel answers from its own cache never arrives here. Thread-safe.
 class RequestMeter {
@@ -19,15 +29,24 @@ class RequestMeter {
   RequestMeter();
 
   // REQUIRES: `reply` begins with a fuse_out_header.
-  void Record(uint32_t opcode, InodeId inode, Duration duration, std::span<const iovec> reply);
+  void Record(const CallWatch::Request& request, std::span<const iovec> reply);
 
-  v1::ActivityReport Report() { return activity_.Report(); }
+  // Until it is removed, `sample` gets all requests. Returns false if its viewer has too many.
+  bool AddSample(const std::shared_ptr<RequestSample>& sample);
+  void RemoveSample(const std::shared_ptr<RequestSample>& sample);
+  void SetCalls(CallWatch* calls);
+
+  v1::ActivityReport Report();
   void Collect(Scrape& scrape) const;
 
  private:
   const SystemClock clock_{};
   OperationMetrics requests_;
   ActivityCounter activity_{clock_};
+  std::atomic<bool> has_samples_{false};
+  absl::Mutex mu_;
+  std::vector<std::shared_ptr<RequestSample>> samples_ ABSL_GUARDED_BY(mu_);
+  CallWatch* calls_ ABSL_GUARDED_BY(mu_) = nullptr;
 };
 
 }  // namespace cairn::fuse

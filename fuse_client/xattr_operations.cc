@@ -3,9 +3,11 @@
 
 #include <string>
 
+#include "common/call_trace.h"
 #include "common/hash.h"
 #include "common/mount_request.h"
 #include "fuse_client/command_caller.h"
+#include "fuse_client/diagnosis_operations.h"
 #include "fuse_client/fuse_bridge.h"
 
 namespace cairn::fuse {
@@ -34,7 +36,13 @@ void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t siz
   if (const std::string_view asked = name; asked == kSyncAttribute ||
                                            asked == kSyncBelowAttribute ||
                                            asked == kSyncBeforeUnmountAttribute) {
+    const ScopedWait waiting(WaitCause::kChunkserver);
     return AnswerSyncRequest(request, InodeOf(inode), size, asked);
+  }
+  if (IsDiagnosisAttribute(name)) {
+    const ScopedWait waiting(WaitCause::kSampling);
+    const Result<std::string> value = ReadDiagnosisAttribute(request, name);
+    return value ? ReplyBytes(request, *value, size) : ReplyStatus(request, value.error());
   }
   if (std::string_view(name) == kDirectoryKeyAttribute) {
     const std::string key = RandomHex(kChangesKeyBytes).substr(0, kChangesKeyBytes);

@@ -19,6 +19,7 @@ cairn_library(cairn_metadata
           requests/removal_handlers.cc requests/session_handlers.cc requests/session_keeper.cc
           requests/write_handlers.cc requests/xattr_handlers.cc sessions/admission.cc sessions/change_follower.cc
           sessions/lease_delegations.cc sessions/lease_ranges.cc sessions/lease_recalls.cc sessions/lease_table.cc
+          sessions/lease_waits.cc requests/wait_handlers.cc
           sessions/notices.cc sessions/range_table.cc sessions/session_table.cc store/leveldb_store.cc
           store/memory_store.cc store/state_home.cc store/view_rows.cc
           books/bookkeeper.cc books/change_feed.cc books/feed_reader.cc books/feed_writer.cc books/name_rows.cc
@@ -81,7 +82,7 @@ cairn_library(cairn_metacluster
           retained/paced_scan.cc retained/retained_space.cc retained/snapshot_space.cc retained/trash_census.cc
           search/layer_holders.cc
           quotas/room_census.cc diagnosis/schedule_health.cc trash/full_disks.cc group/space_handover.cc
-  DEPS cairn_metadata cairn_health absl::strings)
+  DEPS cairn_metadata cairn_health cairn_monitoring absl::strings)
 target_compile_definitions(cairn_metacluster PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 # Saving and restoring the metadata.
 cairn_library(cairn_metabackup
@@ -90,10 +91,14 @@ cairn_library(cairn_metabackup
   DEPS cairn_metacluster)
 # The view of the whole cluster. The page is built in from dashboard/dist, so that no build needs Node.js.
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/dashboard/dist/*)
+file(GLOB_RECURSE manual_pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
+# Compiled separately, so that an edit of the manual recompiles nothing else.
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/assets.cc PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 add_custom_command(OUTPUT assets.cc
   COMMAND ${CMAKE_COMMAND} -Ddirectory=${CMAKE_SOURCE_DIR}/dashboard/dist -Doutput=assets.cc
-          -P ${CMAKE_SOURCE_DIR}/cmake/EmbedFiles.cmake
-  DEPENDS ${page_files} ${CMAKE_SOURCE_DIR}/cmake/EmbedFiles.cmake
+          -Dmanual=${CMAKE_SOURCE_DIR}/docs -P ${CMAKE_SOURCE_DIR}/cmake/EmbedFiles.cmake
+  DEPENDS ${page_files} ${manual_pages} ${CMAKE_SOURCE_DIR}/cmake/EmbedFiles.cmake
   VERBATIM)
 cairn_library(cairn_metadashboard
   SOURCES dashboard/activity.cc dashboard/cluster_metrics.cc dashboard/dashboard.cc dashboard/group_health.cc

@@ -23,11 +23,11 @@ class Diagnostics {
 
   // Adds the handlers, which refuse the ordinary users of this host. REQUIRES: this outlives them.
   void Register(Dispatcher& dispatcher);
+  Result<v1::SetLogLevelResponse> ChangeLogLevel(const v1::SetLogLevelRequest& request);
   // No handler uses the probes after this returns.
   void Stop() { worker_.Stop(); }
 
  private:
-  Result<v1::SetLogLevelResponse> ChangeLogLevel(const v1::SetLogLevelRequest& request);
   void RestoreLogLevel(uint64_t change);
   v1::GetDiagnosticsResponse Collect() const;
 

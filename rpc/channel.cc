@@ -10,6 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "common/await.h"
+#include "common/call_trace.h"
 #include "common/logging.h"
 #include "rpc/connection.h"
 #include "rpc/dial.h"
@@ -43,6 +44,8 @@ class FrameChannel final : public Channel, public std::enable_shared_from_this<F
 
   Attempt TryCall(v1::Method method, const google::protobuf::MessageLite& request, Payload payload,
                   Deadline deadline) override {
+    const ScopedWait waiting(options_.hello.wanted_server() == 0 ? WaitCause::kMetaserver
+                                                                 : WaitCause::kChunkserver);
     const Status turn = AwaitQueued(deadline);
     const Result<ConnectionPointer> connection = turn.ok() ? Connected(deadline) : Fail(turn);
     if (!connection.has_value()) return {Fail(connection.error()), /*may_have_arrived=*/false};
@@ -81,6 +84,17 @@ class FrameChannel final : public Channel, public std::enable_shared_from_this<F
   }
 
   Duration round_trip() const override { return round_trip_; }
+
+  LinkState link_state() const override {
+    absl::ReleasableMutexLock lock(&mu_);
+    const ConnectionPointer connection = connection_;
+    if (connection == nullptr) return {.has_calls = connecting_ || SystemClock().Now() < retry_at_};
+    lock.Release();
+    LinkState state = ReadLinkState(connection->descriptor());
+    state.has_calls = connection->HasCalls();
+    state.is_inside_frame = connection->is_inside_frame();
+    return state;
+  }
 
   void PinCluster(const std::string& cluster_id) override {
     absl::MutexLock lock(&mu_);

@@ -15,6 +15,7 @@
 #include "common/fault_plan.h"
 #include "common/status.h"
 #include "rpc/address.h"
+#include "rpc/link_state.h"
 #include "rpc/payload.h"
 #include "rpc/tls.h"
 
@@ -86,6 +87,7 @@ class Channel {
   virtual v1::Hello peer() const = 0;
   // Network round trip when the latest connection was made; zero if it is unknown.
   virtual Duration round_trip() const { return Duration::zero(); }
+  virtual LinkState link_state() const { return {}; }
   // Fails the calls under way with kCancelled and refuses new ones.
   virtual void Close() = 0;
   // A mount makes its first channels before it knows its cluster. From its next connection on, a

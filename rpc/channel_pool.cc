@@ -55,6 +55,13 @@ std::shared_ptr<Channel> ChannelPool::Get(const Address& address, ServerId wante
   return channel;
 }
 
+std::vector<std::shared_ptr<Channel>> ChannelPool::All() {
+  absl::MutexLock lock(&mu_);
+  std::vector<std::shared_ptr<Channel>> all;
+  for (const auto& [name, channel] : channels_) all.push_back(channel);
+  return all;
+}
+
 std::shared_ptr<Poller> ChannelPool::NextBulkPoller() {
   if (bulk_threads_ == 0) return poller_;
   if (bulk_pollers_.size() < bulk_threads_) bulk_pollers_.push_back(Poller::Start(thread_name_));

@@ -45,6 +45,7 @@ class ChannelPool {
                                Traffic traffic = Traffic::kSmall);
   // New channels send this hello, and existing ones are pinned to its cluster.
   void SetHello(const v1::Hello& hello);
+  std::vector<std::shared_ptr<Channel>> All();
   const std::shared_ptr<Poller>& poller() const { return poller_; }
 
  private:

@@ -61,6 +61,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Fails all calls with `why`; the first reason stays.
   void Break(Status why);
 
+  int descriptor() const { return stream_->descriptor(); }
+  bool is_inside_frame() const { return is_inside_frame_.load(std::memory_order_relaxed); }
   bool saw_hello() const { return saw_hello_.load(); }
   v1::Hello peer_hello() const;
   Status broken_because() const;
@@ -140,6 +142,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   FrameReader reader_;  // confined to the reading role
   FrameWriter writer_;
   std::atomic<bool> saw_hello_{false};
+  std::atomic<bool> is_inside_frame_{false};
   std::atomic<bool> received_bulk_data_{false};  // since the last review
   std::atomic<Duration> silence_{Duration::zero()};
   std::atomic<int> writable_descriptor_{-1};  // a dup, watched for writing only

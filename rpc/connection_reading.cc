@@ -27,6 +27,7 @@ void Connection::ReadAvailable(const PendingCall* own, std::vector<Completed>& c
   while (own == nullptr || !own->done) {
     const uint64_t received = reader_.received_bytes();
     auto progress = reader_.Next(*stream_, frame);
+    is_inside_frame_.store(reader_.in_frame(), std::memory_order_relaxed);
     if (!progress.has_value()) {
       return Break(Explain(progress.error()));
     }

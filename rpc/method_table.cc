@@ -52,6 +52,7 @@ MethodTraits TraitsOf(v1::Method method) {
 
     case v1::FILES_READ_CHANGES:        return {kMounts | kLocalUsers, kAnyServer};
     case v1::FILES_GET_USAGE:           return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_EXPLAIN_WAITS:       return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_GET_USER_HEALTH:     return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_GET_QUOTAS:          return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_TRANSACT:            return {kMounts | kLocalUsers, kLeader};

@@ -69,6 +69,9 @@ MAX_PUBLIC_FIELDS = 12
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
             "client", "monitoring", "health"]
 COVERED_BY = {
+    **dict.fromkeys(["client/server_observer.cc", "metaserver/requests/wait_handlers.cc",
+                     "rpc/link_state.cc", "rpc/server_probes.cc"],
+                    "tests/cluster/monitoring/doctor_test.py"),
     # These need a kernel and several servers.
     "client/unleased/peek_channel.cc": "tests/cluster/caching/frozen_test.py",
     "client/unleased/peeked_tree.cc": "tests/cluster/caching/frozen_test.py",
@@ -239,6 +242,7 @@ COVERED_BY = {
     "metaserver/books/sum_check.cc": "tests/metaserver/books/bookkeeper_test.cc",
     "metaserver/books/sums.cc": "tests/metaserver/books/bookkeeper_test.cc",
     "client/metadata/quota_calls.cc": "tests/cluster/accounting/quota_test.py",
+    "metaserver/user_health.cc": "tests/cluster/accounting/home_quotas_test.py",
     "metaserver/quotas/quota_watch.cc": "tests/metaserver/requests/quota_handlers_test.cc",
     "metaserver/operations/change_allowances.cc": "tests/metaserver/quotas/quota_keeper_test.cc",
     "metaserver/operations/set_quota.cc": "tests/metaserver/quotas/quota_keeper_test.cc",

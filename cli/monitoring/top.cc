@@ -42,11 +42,7 @@ std::pair<bool, double> TopRank(const TopRow& row) {
 std::vector<std::string> TopLatencyCells(const std::optional<v1::CallLatency>& latency) {
   if (!latency) return {"-", "-", "-", "-"};
   const auto cell = [](uint64_t calls, uint64_t microseconds) -> std::string {
-    if (calls == 0) return "-";
-    if (microseconds < 1000) return fmt::format("{} us", microseconds);
-    const double milliseconds = static_cast<double>(microseconds) / 1000;
-    return milliseconds < 1000 ? fmt::format("{:.1f} ms", milliseconds)
-                               : fmt::format("{:.1f} s", milliseconds / 1000);
+    return calls == 0 ? "-" : FormatMicroseconds(microseconds);
   };
   return {cell(latency->calls(), latency->mean_us()), cell(latency->calls(), latency->p99_us()),
           std::to_string(latency->waiting_calls()),
@@ -140,6 +136,7 @@ void AddTopVerb(CLI::App& app, Action& chosen) {
   CLI::Option* once = verb.add_flag("--once", options->once, "Print one report and exit");
   verb.add_option("--every", options->every_s, "Refresh interval in seconds")
       ->excludes(once)
+      ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
   verb.add_option("--rows", options->rows, "Maximum number of rows in each table")

@@ -8,6 +8,7 @@
 #include "cli/dev/process.h"
 #include "cli/mounts/mount_places.h"
 #include "cli/mounts/mount_sync.h"
+#include "cli/mounts/umount_blockers.h"
 #include "cli/verb.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
@@ -163,7 +164,7 @@ Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
   }
   const Status unmounted = UnmountAndWait(*mount, options, !synced.ok(), deadline, console);
   if (!unmounted.ok() && !synced.ok()) console.err << synced.message() << '\n';
-  RETURN_IF_ERROR(unmounted);
+  RETURN_IF_ERROR(WithUnmountBlockers(unmounted, *mount));
   if (synced.code() == ErrorCode::kIoError) {
     return Fail(synced.code(), "{} is unmounted, but {}", options.mount_point, synced.message());
   }

@@ -30,6 +30,13 @@ std::string FormatBytes(uint64_t bytes) {
   return fmt::format("{:.1f} {}", value, kUnits[unit]);
 }
 
+std::string FormatMicroseconds(uint64_t microseconds) {
+  if (microseconds < 1000) return fmt::format("{} us", microseconds);
+  const double milliseconds = static_cast<double>(microseconds) / 1000;
+  return milliseconds < 1000 ? fmt::format("{:.1f} ms", milliseconds)
+                             : fmt::format("{:.1f} s", milliseconds / 1000);
+}
+
 std::string CountText(uint64_t count, std::string_view singular, std::string_view plural) {
   if (count == 1) return fmt::format("1 {}", singular);
   if (plural.empty()) return fmt::format("{} {}s", count, singular);

@@ -29,6 +29,9 @@ std::string Paint(const Console& console, Colour colour, std::string_view text);
 // "0 B", "4.0 KiB", "16.0 MiB", "1.5 GiB", "2.0 TiB".
 std::string FormatBytes(uint64_t bytes);
 
+// "250 us", "1.5 ms", "2.0 s".
+std::string FormatMicroseconds(uint64_t microseconds);
+
 // "1 inode", "3 inodes". The plural adds an "s" unless it is given.
 std::string CountText(uint64_t count, std::string_view singular, std::string_view plural = "");
 

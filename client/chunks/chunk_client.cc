@@ -5,6 +5,7 @@
 
 #include "client/chunks/token_renewal.h"
 #include "common/backoff.h"
+#include "common/call_trace.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
 #include "common/retry.h"
@@ -195,6 +196,7 @@ Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t l
 
 Result<Payload> ChunkClient::Read(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
                                   Deadline deadline) {
+  const ScopedWait waiting(WaitCause::kChunkserver);
   Backoff backoff;
   int damaged = 0;
   bool missed = false;

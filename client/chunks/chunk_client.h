@@ -126,6 +126,7 @@ class ChunkClient {
   bool IsLinkBusy() const {
     return !map_->IsSingleHost() && (scheduler_.IsDraining() || copy_scheduler_.IsDraining());
   }
+  uint64_t write_retries() const { return write_retries_; }
 
   ReadBalancer& balancer() { return *balancer_; }
   SendScheduler& scheduler() { return scheduler_; }
@@ -175,6 +176,7 @@ class ChunkClient {
   NearFull* const near_full_;
   LocalReads* const local_;
   std::atomic<uint64_t> next_sequence_;
+  std::atomic<uint64_t> write_retries_{0};
   KeptWrites kept_{pool_};
   // A read that has lost its race may be answered when this client is gone.
   static inline const SystemClock clock_{};

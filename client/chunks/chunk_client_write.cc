@@ -291,6 +291,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   }
 
   void RetryAfter(Duration pause, const Status& status) {
+    ++client_->write_retries_;
     const FailedTry failure{status, began_, SystemClock().Now()};
     client_->pool_->RunAfter(pause, [self = shared_from_this(), failure] {
       const bool is_prepared =

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/call_trace.h"
 #include "common/cancellation.h"
 #include "rpc/attempt_deadline.h"
 #include "rpc/refusal_log.h"
@@ -71,6 +72,7 @@ std::vector<Address> LeaderChannel::MemberAddresses() {
 LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
                                           const google::protobuf::MessageLite& request,
                                           Deadline deadline, bool leader_is_slow) {
+  const ScopedWait waiting(WaitCause::kMetaserver);
   const Duration longest_try = leader_is_slow ? kLongestPatientTry : kLongestTry;
   const bool is_large_batch =
       method == v1::METADATA_COMMIT_CHANGES && request.ByteSizeLong() > kMaxCheapRequestBytes;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/backoff.h"
+#include "common/call_trace.h"
 
 namespace cairn::client {
 namespace {
@@ -47,6 +48,7 @@ Result<Charge> SpendAllowance(MetadataClient& metadata, const QuotaNeed& need, D
   for (Backoff backoff; !deadline.Passed();) {
     RETURN_IF_ERROR(session.CheckAlive(need.session, need.inode));
     if (std::optional<Charge> charge = allowances.TrySpend(need, quotas)) return *std::move(charge);
+    const ScopedWait waiting(WaitCause::kQuota);
     const uint64_t ticket = allowances.Ticket();
     const v1::TakeAllowancesRequest request = allowances.RequestFor(need, quotas);
     RETURN_IF_ERROR(metadata.delegation().Flush(deadline));

@@ -313,9 +313,12 @@ void Session::RunRenewalLoop() {
 bool Session::UpdateActivity() {
   if (!options_.report_activity) return false;
   // The first quiet second is news too, and so is the version at the start.
-  const bool was_busy = activity_.recent().operations() > 0 || !activity_.has_total();
+  const auto is_busy = [this] {
+    return activity_.recent().operations() > 0 || activity_.waiting_calls() > 0;
+  };
+  const bool was_busy = is_busy() || !activity_.has_total();
   activity_ = options_.report_activity();
-  return was_busy || activity_.recent().operations() > 0;
+  return was_busy || is_busy();
 }
 
 void Session::EnsureForLosses(Deadline deadline) {

@@ -6,6 +6,7 @@
 #include "client/window.h"
 #include "common/await.h"
 #include "common/block_range.h"
+#include "common/call_trace.h"
 
 namespace cairn::client {
 
@@ -82,7 +83,10 @@ Payload ReadaheadWindow::Take(uint64_t begin, uint64_t end, Deadline deadline) {
     absl::MutexLock lock(&mu_);
     if (AwaitUntil(mu_, absl::Condition(&requested_), deadline) && !complete_) read = read_.lock();
   }
-  if (read != nullptr && !read->Await(deadline).has_value()) return {};
+  if (read != nullptr) {
+    const ScopedWait waiting(WaitCause::kChunkserver);
+    if (!read->Await(deadline).has_value()) return {};
+  }
   absl::MutexLock lock(&mu_);
   if (!AwaitUntil(mu_, absl::Condition(&complete_), deadline) || !blocks_) return {};
   const size_t at = BlockStart(begin) - offset_;

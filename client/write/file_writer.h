@@ -237,6 +237,7 @@ class FileWriter final : public ReadableFile {
   bool HasInlineData() const;
   bool HasSetId() const;
   uint64_t WriteCount() const;
+  uint64_t BufferedBytes() const;
   IntentState intent_state() const;
   InodeTimes Times() const;
   // Returns when a reply last showed another mount's write, by the session's silence clock.

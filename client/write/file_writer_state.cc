@@ -349,6 +349,11 @@ bool FileWriter::HasSetId() const {
   return (contents_.attributes().mode() & (S_ISUID | S_ISGID)) != 0;
 }
 
+uint64_t FileWriter::BufferedBytes() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.buffer().charge();
+}
+
 uint64_t FileWriter::WriteCount() const {
   absl::MutexLock lock(&mu_);
   return rounds_.newest();

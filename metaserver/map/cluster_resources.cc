@@ -8,15 +8,18 @@
 #include <utility>
 #include <vector>
 
+#include "cairn/v1/diagnosis.pb.h"
 #include "common/disk_room.h"
 #include "common/logging.h"
 #include "metaserver/cluster/outcome.h"
+#include "metaserver/diagnosis/health.h"
 #include "metaserver/map/cluster_shape.h"
 #include "metaserver/map/map_pages.h"
 #include "metaserver/placement/failure_domains.h"
 #include "metaserver/placement/plan_groups.h"
-#include "namespace/pools.h"
 #include "metaserver/search/where.h"
+#include "monitoring/activity_counter.h"
+#include "namespace/pools.h"
 
 namespace cairn {
 namespace {
@@ -175,6 +178,35 @@ ClusterResources::Room ClusterResources::CurrentRoom() const {
 Result<ClusterSpace::Space> ClusterResources::CurrentSpace() const {
   if (const std::optional<Space> space = CurrentRoom().space) return *space;
   return Fail(ErrorCode::kUnavailable, "no chunkserver has said how much room it has");
+}
+
+void ClusterResources::DescribeServers(bool with_addresses,
+                                       v1::ExplainWaitsResponse& response) const {
+  constexpr int kMaxSlowestDisks = 4;
+  const auto map = maps_.Current().value_or(nullptr);
+  if (map == nullptr) return;
+  response.set_leader_version(CAIRN_VERSION);
+  response.set_cluster_version(map->cluster_version);
+  auto& disks = *response.mutable_slowest_disks();
+  for (const auto& [id, health] : LookAtServers(*map, registry_)) {
+    const v1::ServerRecord& record = map->servers.at(id);
+    if (with_addresses) *response.add_chunkservers() = record.frames();
+    const std::optional<v1::CallLatency> latency = LatencyOf(health.counters.activity);
+    if (health.view.presence != ServerView::Presence::kAlive || !latency ||
+        latency->calls() + latency->waiting_calls() == 0)
+      continue;
+    v1::DiskActivity& disk = *disks.Add();
+    disk.set_disk(id.value);
+    disk.set_host(record.host());
+    *disk.mutable_latency() = *latency;
+  }
+  const auto delay = [](const v1::DiskActivity& disk) {
+    return std::max(disk.latency().mean_us(), disk.latency().oldest_wait_us());
+  };
+  std::sort(disks.begin(), disks.end(),
+            [&](const auto& a, const auto& b) { return delay(a) > delay(b); });
+  if (disks.size() > 1) response.set_median_disk_latency_us(delay(disks[disks.size() / 2]));
+  while (disks.size() > kMaxSlowestDisks) disks.RemoveLast();
 }
 
 Status ClusterResources::Locate(InodeId inode, v1::WhereResponse& where) const {

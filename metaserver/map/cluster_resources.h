@@ -25,6 +25,7 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
   void Ensure(PoolId pool, std::function<void(Status)> done) override;
   Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest& request) const override;
   Status Locate(InodeId inode, v1::WhereResponse& where) const override;
+  void DescribeServers(bool with_addresses, v1::ExplainWaitsResponse& response) const override;
   // From what the servers said in their last heartbeats; those that are gone count only if all are.
   // All pools share the disks: the room is what files of the default pool would find in it.
   Result<Space> CurrentSpace() const override;

@@ -12,6 +12,7 @@
 namespace cairn {
 
 namespace v1 {
+class ExplainWaitsResponse;
 class WhereResponse;
 }  // namespace v1
 
@@ -39,6 +40,9 @@ class PlacementGroups {
   virtual void Ensure(PoolId pool, std::function<void(Status)> done) = 0;
   // Takes the times in which disks have answered a mount (decision 0036).
   virtual void NoteReadTimes(const v1::ActivityReport& /*report*/) {}
+  // Adds the versions and the disk latencies, from memory.
+  virtual void DescribeServers(bool /*with_addresses*/,
+                               v1::ExplainWaitsResponse& /*response*/) const {}
   // Returns a page of the map, from memory.
   virtual Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest& request) const = 0;
   // Says which layout the inode has, and which groups hold its chunks.

@@ -48,6 +48,7 @@ void MetadataService::Register(Dispatcher& dispatcher) const {
   RegisterClusterHandlers(pipeline);
   RegisterDelegationHandlers(pipeline);
   RegisterFilesHandlers(pipeline);
+  RegisterWaitHandlers(pipeline);
   RegisterJobHandlers(pipeline);
   RegisterLockHandlers(pipeline);
   RegisterLookupHandlers(pipeline);

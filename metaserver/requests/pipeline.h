@@ -170,6 +170,7 @@ void RegisterCloneHandlers(RequestPipeline& pipeline);
 void RegisterClusterHandlers(RequestPipeline& pipeline);
 void RegisterDelegationHandlers(RequestPipeline& pipeline);
 void RegisterFilesHandlers(RequestPipeline& pipeline);
+void RegisterWaitHandlers(RequestPipeline& pipeline);
 void RegisterJobHandlers(RequestPipeline& pipeline);
 void RegisterLockHandlers(RequestPipeline& pipeline);
 void RegisterLookupHandlers(RequestPipeline& pipeline);

@@ -140,7 +140,13 @@ bool LeaseTable::DeferIfDelegated(SessionId session, const std::vector<InodeId>&
       const Holder* delegate = FindDelegate(inode, session);
       const SessionId holder = delegate != nullptr ? delegate->session : FindDelegateOfAll(session);
       if (holder == SessionId()) continue;
-      RecallDelegation(holder, inode, again, ready);
+      const std::shared_ptr<void> wait = waits_.Begin(session, holder, inode);
+      RecallDelegation(
+          holder, inode,
+          [again, wait] {
+            if (again) again();
+          },
+          ready);
       deferred = true;
       break;
     }

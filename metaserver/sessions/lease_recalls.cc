@@ -48,7 +48,9 @@ void LeaseTable::AskWriter(SessionId session, InodeId inode, bool settle, Told t
   {
     absl::MutexLock lock(&mu_);
     if (const Holder* delegate = FindDelegate(inode, session)) {
-      const auto again = [=, this] { AskWriter(session, inode, settle, told); };
+      const auto again = [=, this, wait = waits_.Begin(session, delegate->session, inode)] {
+        AskWriter(session, inode, settle, told);
+      };
       RecallDelegation(delegate->session, inode, again, ready);
       asked = true;
     } else if (const auto found = objects_.find(inode); found != objects_.end()) {
@@ -59,6 +61,10 @@ void LeaseTable::AskWriter(SessionId session, InodeId inode, bool settle, Told t
         } else if (holder.session != session && holder.mode == v1::LEASE_WRITE) {
           writers.emplace_back(&holder, settle ? v1::LEASE_READ : v1::LEASE_WRITE);
         }
+      }
+      if (!writers.empty()) {
+        const std::shared_ptr<void> wait = waits_.Begin(session, writers[0].first->session, inode);
+        told = [inner = std::move(told), wait](const v1::RecallAnswer& answer) { inner(answer); };
       }
       const Told collect = writers.size() > 1 ? AfterAllAnswers(writers.size(), told) : told;
       for (const auto& [holder, keep] : writers) Recall(inode, *holder, keep, collect, ready);

@@ -77,6 +77,7 @@ void LeaseTable::Abandon() {
   for (auto& [session, delegation] : std::exchange(delegations_, {})) {
     left_over_.insert(left_over_.end(), delegation.waiters.begin(), delegation.waiters.end());
   }
+  waits_.Clear();
   sessions_.clear();
   lease_count_ = 0;
   openers_.clear();
@@ -240,6 +241,8 @@ void LeaseTable::Advance(const OperationPointer& operation, Ready& ready) {
     const bool as_writer = GoesAheadAsWriter(*operation, object);
     const bool begins = as_writer || (object.queue.empty() && MayBegin(*operation, object));
     if (!begins) {
+      operation->wait =
+          waits_.Begin(operation->session, RivalOf(object, operation->session), inode);
       if (operation->range) RecallIfTooManyRanges(operation->session, inode, ready);
       const bool goes_ahead = operation->flushes && Find(object, operation->session) != nullptr;
       object.queue.insert(goes_ahead ? object.queue.begin() : object.queue.end(), operation);
@@ -255,6 +258,7 @@ void LeaseTable::Advance(const OperationPointer& operation, Ready& ready) {
 }
 
 void LeaseTable::Through(const OperationPointer& operation, Ready& ready) {
+  operation->wait = nullptr;
   const Change change(nullptr,
                       [this, operation, reign = reign_](void*) { End(*operation, reign); });
   ready.push_back([operation, change] { std::exchange(operation->go, nullptr)(change); });
@@ -430,6 +434,7 @@ void LeaseTable::Drop(SessionId session) {
   Ready ready;
   {
     absl::MutexLock lock(&mu_);
+    waits_.Forget(session);
     shut_out_.erase(session);
     openers_.erase(session);
     std::erase_if(presumed_, [&](const auto& presumed) { return presumed.second == session; });
@@ -465,6 +470,19 @@ void LeaseTable::WakeHeldBack(Ready& ready) {
       Advance(operation, ready);
     }
   }
+}
+
+SessionId LeaseTable::RivalOf(const Object& object, SessionId session) {
+  for (const Holder& holder : object.holders) {
+    if (holder.session != session) return holder.session;
+  }
+  return object.changers.empty() ? session : object.changers.front();
+}
+
+std::vector<LeaseWaits::Summary> LeaseTable::RecentWaitsOf(SessionId session,
+                                                           Duration interval) const {
+  absl::MutexLock lock(&mu_);
+  return waits_.Summarize(session, interval);
 }
 
 size_t LeaseTable::LeasesOf(SessionId session) const {

@@ -23,6 +23,7 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
+#include "metaserver/sessions/lease_waits.h"
 #include "metaserver/sessions/notices.h"
 #include "metaserver/sessions/range_table.h"
 
@@ -131,6 +132,7 @@ class LeaseTable {
   bool IsWaiting() const;
 
   size_t LeasesOf(SessionId session) const;
+  std::vector<LeaseWaits::Summary> RecentWaitsOf(SessionId session, Duration interval) const;
 
   // Opens under lease (decision 0037). Such a session reports an open file before it answers the
   // recall of its lease. If the lease ends without an answer, the session is presumed to hold the
@@ -230,6 +232,7 @@ class LeaseTable {
     std::function<void(Change)> go;
     Refuse refuse = nullptr;
     std::optional<BootTime> stuck_since{};
+    std::shared_ptr<void> wait{};  // From LeaseWaits, while it is queued.
   };
   using OperationPointer = std::shared_ptr<Operation>;
   struct Object {
@@ -316,6 +319,8 @@ class LeaseTable {
                                          const v1::WriteRange& range)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  // Returns another session that holds or changes the object, or else `session`.
+  static SessionId RivalOf(const Object& object, SessionId session);
   static bool GoesAheadAsWriter(const Operation& operation, Object& object);
   static Holder* Find(Object& object, SessionId session);
   static bool IsWriter(const Object& object, SessionId session);
@@ -327,6 +332,7 @@ class LeaseTable {
   const size_t most_leases_;  // of one session
   const size_t room_;
   mutable absl::Mutex mu_;
+  LeaseWaits waits_ ABSL_GUARDED_BY(mu_){clock_};
   std::multiset<InodeId> undelegable_ ABSL_GUARDED_BY(mu_);  // It outlives whatever waits.
   absl::flat_hash_map<InodeId, Object> objects_ ABSL_GUARDED_BY(mu_);
   std::set<InodeId> in_snapshots_ ABSL_GUARDED_BY(mu_);  // These are among `objects_`.

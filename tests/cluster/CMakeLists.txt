@@ -33,6 +33,7 @@ cairn_cluster_test(books_quick ci 2 SCRIPT books CASES
   a_watch_follows_its_directory_and_ends_with_it)
 cairn_cluster_test(books full 2)
 cairn_cluster_test(feed_faults full 3 SCALES)
+cairn_cluster_test(home_quotas ci 2)
 cairn_cluster_test(quota_quick ci 2 SCRIPT quota CASES
   every_call_that_takes_room_is_refused_itself_and_all_others_work
   moves_links_and_owners_are_judged_with_what_is_still_buffered
@@ -64,6 +65,7 @@ cairn_cluster_test(replaced_paths ci 2)
 # commands/
 cairn_cluster_test(bad_input full 1)
 cairn_cluster_test(command_help ci 4)
+cairn_cluster_test(arguments ci 2)
 cairn_cluster_test(first_steps full 2)
 cairn_cluster_test(operator_messages full 2)
 cairn_cluster_test(quickstart full ALONE ON_HOST)

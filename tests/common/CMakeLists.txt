@@ -1,6 +1,6 @@
 cairn_test(cairn_common_test
   SOURCES await_test.cc boot_id_test.cc clock_test.cc config_test.cc crc32c_test.cc data_directory_test.cc
-          shifted_clocks.cc
+          shifted_clocks.cc units_test.cc
           disk_room_test.cc durable_env_test.cc failing_disk_database_test.cc durable_leveldb_test.cc
           exit_code_test.cc fault_plan_test.cc faulty_file_test.cc file_env_test.cc file_test.cc forgetful_files.cc
           sha256_test.cc calendar_test.cc shown_inode_test.cc
@@ -15,3 +15,4 @@ cairn_test(cairn_common_test
 cairn_test(cairn_file_presence_test
   SOURCES file_presence_test.cc forgetful_files.cc short_disk.cc shortage_episode.cc
   DEPS cairn_common)
+target_compile_definitions(cairn_common_test PRIVATE CAIRN_DURATIONS="${CMAKE_CURRENT_SOURCE_DIR}/durations.txt")

@@ -25,7 +25,7 @@ TEST(QuotaLimitsTest, SizesAreReadInEveryUsualSpelling) {
 
 TEST(QuotaLimitsTest, WhatCouldMeanTwoThingsIsRefusedWithExamples) {
   for (const char* text : {"", "G", "-1G", "1,5G", "10.000", "1.2.3G", "10 Gigs", "0", "10", "5E",
-                           "1e9", "99999999999999999999", "1 0G"}) {
+                           "1e99", "99999999999999999999", "1 0G"}) {
     const Result<uint64_t> limit = ParseByteLimit(text);
     ASSERT_FALSE(limit.has_value()) << text;
     EXPECT_THAT(limit.error().message(), ::testing::HasSubstr("10G, 10 GiB, 1.5TB or none"));

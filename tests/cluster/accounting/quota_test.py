@@ -213,7 +213,7 @@ def the_verbs_name_what_is_wrong_and_the_manual_is_true():
         assert [one["name"] for one in shown(place / "in/f")] == [f"{place}/in", str(place)]
         assert_fails(quota("set", place / "in/f", "--bytes", "1G"), 1, "not a directory")
         assert_fails(quota("set", "--path", "/q/in/f", "--bytes", "1G"), 1, "not for a file")
-        assert_fails(quota("set", place, "--bytes", "1,5G"), 2, "is no size")
+        assert_fails(quota("set", place, "--bytes", "1,5G"), 2, "invalid size")
         assert_fails(quota("set", place, "--soft-bytes", "2G"), 2, "above the hard one")
         assert_fails(quota("set", place, "--bytes", "none"), 2, "needs a limit")
         assert_fails(quota("set", place), 2, "give --bytes")

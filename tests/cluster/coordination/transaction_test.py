@@ -146,7 +146,7 @@ def files_expire_unless_they_are_renewed(c):
     told("put", brief, "--renew", "--ttl", "1s")
     wait_until(lambda: not (c.mounts[1] / "brief").exists(), 60, "the file to expire")
     assert kept.exists()
-    assert_fails(cairn("put", kept, "x", "--ttl", "30"), 2, "no duration")
+    assert_fails(cairn("put", kept, "x", "--ttl", "30"), 2, "invalid duration")
     names = [told("put", c.mount / "n-", "x", "--sequential") for _ in range(3)]
     assert names == sorted(map(str, c.mount.glob("n-" + "[0-9]" * 20)))
 

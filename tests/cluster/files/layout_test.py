@@ -114,7 +114,7 @@ def what_makes_no_sense_is_refused():
                 ((c.mount, "--chunk-size", "3M"), "a power of two from 1M to 64M"),
                 ((c.mount, "--chunk-size", "128M"), "a power of two from 1M to 64M"),
                 ((c.mount, "--chunk-size", "512K"), "a power of two from 1M to 64M"),
-                ((c.mount, "--chunk-size", "16"), "is no size"),
+                ((c.mount, "--chunk-size", "16"), "a power of two"),
                 ((c.mount, "--copies", 1, "--inherit"), "--inherit alone"),
                 ((c.mount,), "--inherit alone")):
             refused = layout(c, "set", *words, check=False)

@@ -165,7 +165,7 @@ def paths_are_shown_only_to_those_who_may_see_them():
         page.wait_for(".files-at-risk", "64.0 KiB in 1 file. /secret0")
 
         with metaserver_without_http_paths(c):
-            page.wait_for(".files-at-risk", "64.0 KiB in 1 file. “cairn health” names them")
+            page.wait_for(".files-at-risk", "64.0 KiB in 1 file. Run “cairn health” to list")
             for route in ("/api/v1/overview", "/api/v1/events", "/metrics"):
                 assert "secret" not in get(origin + route)[1], route
 

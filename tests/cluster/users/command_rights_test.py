@@ -10,9 +10,9 @@ from users.shared_host import ADA, BEN, become, refusal_of, script_as, shared_ho
 # These need a certificate, or do not touch the cluster's files.
 NOT_THROUGH_MOUNT = {
     "dev", "config", "tls", "cluster", "upgrade", "mount", "umount", "resume", "export", "session",
-    "status", "health", "events", "top", "df", "feed", "copies", "pool", "server", "disk", "meta",
+    "status", "events", "top", "df", "feed", "copies", "pool", "server", "disk", "meta",
     "repair", "scrub", "fsck", "log", "bench", "debug", "version", "manual", "completion",
-    "quota set", "quota ls", "quota rm", "layout set", "lock ls", "lock break"}
+    "quota set", "quota ls", "quota rm", "layout set", "lock ls", "lock break", "stats", "doctor"}
 
 FIXTURE = """
     mkdir ice thawed; cairn queue create q; cairn queue put q --name a x
@@ -26,6 +26,7 @@ LIST, OWN, CREATE = "ls .", "touch -d @1 .", "mktemp -p ."
 ROWS = {
     "sync": ("file", "stat file"),
     "du": (".", LIST),
+    "health": ("file", "stat file"),
     "quota show": ("file", "stat file"),
     "watch": (". --no-follow", LIST),
     "where": ("file", "stat file"),
