@@ -214,6 +214,8 @@ struct WrittenFiles {
   uint64_t last_earlier_loss = 0;
   bool includes_all = false;  // It stands for all files of the mount.
   bool has_trees = false;     // Some inodes are directories, and stand for the files below them.
+  std::vector<InodeId>
+      moved{};  // Only renamed or linked here. Another mount may have written them.
 };
 
 class FileLocks;

@@ -1,5 +1,8 @@
 #include "client/selective_sync.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -19,6 +22,7 @@ bool SelectiveSync::IsKnownBelow(InodeId file, InodeId top) const {
 Result<LostFiles> SelectiveSync::SyncWritten(const WrittenFiles& files, Duration timeout) {
   const LossLog& losses = mount_.session.losses();
   RETURN_IF_ERROR(SyncAndMark([&](InodeId file) { return losses.IsAmong(files, file); }, timeout));
+  for (const InodeId file : files.moved) RETURN_IF_ERROR(SyncWritesOfOtherMounts(file));
   return losses.ListOf(files);
 }
 
@@ -100,6 +104,28 @@ Status SelectiveSync::SyncOne(InodeId file) {
   return lost.error;
 }
 
+// Their writers sync older files by themselves. A file that is gone or closed to this mount is
+// skipped.
+Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file) {
+  constexpr int64_t kRecentSeconds = 180;
+  const auto unless_refused = [](const Status& error) {
+    return error.code() < ErrorCode::kIoError ? OkStatus() : error;
+  };
+  const Result<Entry> entry = files_.GetAttributes(file);
+  if (!entry) return unless_refused(entry.error());
+  const struct stat& found = entry->attributes;
+  const int64_t written = std::max<int64_t>(found.st_mtim.tv_sec, entry->birth_time.seconds);
+  if (std::cmp_less_equal(found.st_size, kMaxInlineBytes) ||
+      written < SystemClock().WallNow().seconds - kRecentSeconds)
+    return OkStatus();
+  auto opened = files_.Open({::geteuid(), ::getegid(), {}}, file, O_RDONLY);
+  if (!opened) opened = files_.Open({found.st_uid, found.st_gid, {}}, file, O_RDONLY);
+  if (!opened) return unless_refused(opened.error());
+  Status synced = files_.Fsync(opened->file);
+  files_.Release(opened->file);
+  return synced;
+}
+
 // The contents of a smaller file are committed with its inode.
 Status SelectiveSync::SyncIfJob(FileWriter& writer) {
   if (!mount_.session.names().IsJob(writer.id()) || !writer.NeedsSync()) return OkStatus();
@@ -117,7 +143,8 @@ Status SelectiveSync::SyncBeforeNaming(InodeId directory, std::string_view name,
   const InodeId file(source.st_ino);
   const bool has_chunks =
       S_ISREG(source.st_mode) && std::cmp_greater(source.st_size, kMaxInlineBytes);
-  return has_chunks && !write_back_.IsSettled(file) ? SyncOne(file) : OkStatus();
+  if (!has_chunks) return OkStatus();
+  return write_back_.IsSettled(file) ? SyncWritesOfOtherMounts(file) : SyncOne(file);
 }
 
 std::vector<InodeId> SelectiveSync::ListUnconfirmed(const WrittenFiles& files) const {

@@ -39,6 +39,7 @@ class SelectiveSync {
   Status SyncAndMark(const FileFilter& filter, Duration timeout);
   bool HasEpochChanged(const FileWriter& writer, ByteRange bytes) const;
   Status SyncOne(InodeId file);
+  Status SyncWritesOfOtherMounts(InodeId file);
   bool IsKnownBelow(InodeId file, InodeId top) const;
 
   const MountParts& mount_;

@@ -7,7 +7,7 @@ namespace cairn::fuse {
 namespace {
 
 constexpr size_t kMaxRememberedHistories = 4096;
-constexpr size_t kMaxMovedTrees = 1U << 16;
+constexpr size_t kMaxMovedInodes = 1U << 16;
 
 }  // namespace
 
@@ -155,12 +155,18 @@ void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_u
   const Result<Entry> moved = look_up();
   if (!moved) return;
   const InodeId inode(moved->attributes.st_ino);
-  if (!S_ISDIR(moved->attributes.st_mode)) return OnWritten(mover, inode, /*changes_bytes=*/false);
-  const absl::MutexLock lock(&mu_);
-  for (auto& scope : scopes_) {
-    if (has_mover(scope)) scope.second.trees.push_back(inode);
-    if (scope.second.trees.size() > kMaxMovedTrees) scope.second.trees.pop_front();
+  const bool is_tree = S_ISDIR(moved->attributes.st_mode);
+  const bool is_settled_file = S_ISREG(moved->attributes.st_mode) && files_.IsSettled(inode);
+  absl::ReleasableMutexLock lock(&mu_);
+  for (auto& each : scopes_) {
+    if (!has_mover(each)) continue;
+    Scope& scope = each.second;
+    std::deque<InodeId>& list = is_tree ? scope.trees : scope.moved_files;
+    if (is_tree || (is_settled_file && !scope.files.contains(inode))) list.push_back(inode);
+    if (list.size() > kMaxMovedInodes) list.pop_front();
   }
+  lock.Release();
+  if (!is_tree) OnWritten(mover, inode, /*changes_bytes=*/false);
 }
 
 void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
@@ -251,6 +257,7 @@ void WriteScopes::OnReleased(uint64_t handle) {
 WrittenFiles WriteScopes::Scope::Collect() const {
   WrittenFiles written = start;
   written.inodes.assign(trees.begin(), trees.end());
+  written.moved.assign(moved_files.begin(), moved_files.end());
   written.has_trees = !written.inodes.empty();
   for (const auto& [inode, last_write] : files) written.inodes.push_back(inode);
   std::ranges::sort(written.inodes);

@@ -67,7 +67,8 @@ class WriteScopes {
     WrittenFiles start;                              // Has no inodes.
     absl::flat_hash_map<InodeId, uint64_t> files{};  // With the number of the last write.
     size_t prune_at = kMinFilesToPrune;
-    std::deque<InodeId> trees{};  // The last that were moved.
+    std::deque<InodeId> trees{};        // The last that were moved.
+    std::deque<InodeId> moved_files{};  // As in WrittenFiles.
     LostFiles of_read{};
     JobDescription job{};
     bool is_synced = false;

@@ -184,6 +184,35 @@ def a_file_that_another_host_has_frozen_is_still_marked():
         assert "incomplete" in refusal_of(c, ADA, "cairn txn --symlink set current")
 
 
+def a_moved_file_is_synced_although_another_host_wrote_it():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, "cairn queue create q; seq 50000 | tee a b >c", point)
+        script_as(c, ADA, "mv a q; cairn lock run lock -- sh -c 'mv b moved; ln c linked'")
+        cut_power()
+        script_as(c, ADA, """for f in moved linked; do seq 50000 | cmp $f; done
+                             seq 50000 | { cmp q/a || cmp q/.dead/a; }""")
+
+
+def a_file_that_has_left_the_export_of_its_writer_is_still_marked():
+    with host_beside_servers() as (c, _, cut_power):
+        script_as(c, ADA, "mkdir -m 777 upload private")
+        c.cairn("export", "set", "guest", "--path", "/upload")
+        tls, guest = c.root / "guest-tls", c.root / "guest"
+        guest.mkdir()
+        run(CAIRN, "tls", "issue", "client", "guest", "--ca-dir", c.directory / "tls", "--out", tls)
+        source = ",".join(member["frames"] for member in c.meta_ls()["members"])
+        run(CAIRN, "mount", f"{source}:/upload", guest, "-o",
+            f"ca={tls}/ca.crt,cert={tls}/client.crt,key={tls}/client.key")
+        try:
+            script_as(c, ADA, WRITE, guest)
+            script_as(c, 0, "mv upload/out private; chown 0 private/out; sync private")
+            cut_power()
+            wait_until(lambda: script_as(c, 0, "cairn sync --list-incomplete private").stdout, 30,
+                       "the mark")
+        finally:
+            run("umount", "-l", guest)
+
+
 if __name__ == "__main__":
     main(a_retry_on_another_host_fails_only_if_it_skips_what_was_lost,
          an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted,
@@ -191,4 +220,6 @@ if __name__ == "__main__":
          a_mount_remembers_the_losses_that_no_lock_file_records,
          a_retry_after_a_long_outage_waits_until_the_losses_are_known,
          a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones,
-         a_file_that_another_host_has_frozen_is_still_marked)
+         a_file_that_another_host_has_frozen_is_still_marked,
+         a_moved_file_is_synced_although_another_host_wrote_it,
+         a_file_that_has_left_the_export_of_its_writer_is_still_marked)
