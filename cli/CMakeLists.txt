@@ -55,8 +55,8 @@ cairn_library(cairn_cli
     setup/config_verbs.cc setup/upgrade_state.cc setup/upgrade_verbs.cc
     tls/certificates.cc tls/tls_init_ca.cc tls/tls_issue.cc tls/tls_renew.cc tls/tls_status.cc
     tls/tls_verbs.cc
-          diagnosis/doctor.cc diagnosis/findings.cc diagnosis/host_checks.cc diagnosis/mount_report.cc
-          diagnosis/report_text.cc diagnosis/stats.cc mounts/umount_blockers.cc
+    diagnosis/doctor.cc diagnosis/findings.cc diagnosis/host_checks.cc diagnosis/mount_report.cc
+    diagnosis/report_text.cc diagnosis/stats.cc mounts/umount_blockers.cc
   DEPS cairn_grpc cairn_health cairn_rpc cairn_common cairn_proto absl::int128 absl::strings CLI11::CLI11 OpenSSL::Crypto
        nlohmann_json::nlohmann_json)
 target_compile_definitions(cairn_cli PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")

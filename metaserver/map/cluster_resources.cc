@@ -183,7 +183,7 @@ Result<ClusterSpace::Space> ClusterResources::CurrentSpace() const {
 void ClusterResources::DescribeServers(bool with_addresses,
                                        v1::ExplainWaitsResponse& response) const {
   constexpr int kMaxSlowestDisks = 4;
-  const auto map = maps_.Current().value_or(nullptr);
+  const auto map = maps_.Get().value_or(nullptr);
   if (map == nullptr) return;
   response.set_leader_version(CAIRN_VERSION);
   response.set_cluster_version(map->cluster_version);

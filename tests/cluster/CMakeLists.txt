@@ -131,6 +131,9 @@ cairn_cluster_test(dashboard_speed nightly ALONE ONLINE SCRIPT dashboard CASES
   an_idle_cluster_stays_idle_also_with_the_page_open)
 cairn_cluster_test(dashboard full 2 ONLINE)
 cairn_cluster_test(monitoring ci 2)
+cairn_cluster_test(mount_stats ci 1)
+cairn_cluster_test(doctor full 4)
+set_tests_properties(cluster_doctor PROPERTIES RUN_SERIAL TRUE)
 cairn_cluster_test(prometheus full 1)
 
 # mounts/

@@ -143,6 +143,8 @@ NOT_ON_THE_TOUR = [
     "scrub inspect 1",
     "scrub resolve 1 --dismiss",
     "bench {root} --seconds 1",
+    "stats {mount} --once",
+    "doctor {mount}",
     "debug bundle {root}/bundle.tar.gz",
 ]
 
