@@ -26,13 +26,15 @@ Result<ExitCode> RunCloneVerb(const CloneOptions& options, const Console& consol
   request.set_shown_target(ShownPath(options.target));
   request.set_nonce(RandomBits());
   if (FindLocalFile(request.shown_target())) {
-    return Fail(ErrorCode::kExists, "{} exists; name the clone itself, and not its directory",
+    return Fail(ErrorCode::kExists,
+                "{} already exists; specify the path of the new clone, not its parent directory",
                 Printable(options.target));
   }
   if (const Result<LocalFile> source = FindLocalFile(options.source);
       source && !S_ISDIR(source->mode) && options.target.ends_with('/')) {
     return Fail(ErrorCode::kInvalidArgument,
-                "the target is the path of the clone, not a directory");
+                "invalid target '{}': specify the path of the clone, not a directory",
+                Printable(options.target));
   }
   ASSIGN_OR_RETURN(const MountCaller mount, OpenAboveBoth(request));
   for (const std::string& suffix : FindJournals(options.source)) {
@@ -47,10 +49,10 @@ Result<ExitCode> RunCloneVerb(const CloneOptions& options, const Console& consol
 }  // namespace
 
 void AddCloneVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("clone", "Copies a file or a tree without moving its data");
+  CLI::App& verb = *app.add_subcommand("clone", "Clone a file or directory tree (copy-on-write)");
   auto options = std::make_shared<CloneOptions>();
-  verb.add_option("source", options->source, "A file or a directory below a mount")->required();
-  verb.add_option("target", options->target, "A new name on the same mount")->required();
+  verb.add_option("source", options->source, "File or directory on a Cairn mount")->required();
+  verb.add_option("target", options->target, "Path to create, on the same mount")->required();
   AddJobOptions(verb, options->job);
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunCloneVerb(*options, console); };

@@ -30,7 +30,7 @@ std::string JobProgressText(const v1::TreeJobInfo& job) {
   if (job.code() != 0) {
     const bool is_clean = job.state() == v1::TreeJobRecord::ENDED;
     return CauseOfJob(static_cast<ErrorCode>(job.code()), job.message()) +
-           (is_clean ? "" : ", and is being taken apart");
+           (is_clean ? "" : "; rolling back");
   }
   if (job.state() == v1::TreeJobRecord::WAITING) return "taking a snapshot of the source";
   if (job.missing_inodes() > 0) {
@@ -74,11 +74,11 @@ std::string LostFilesText(const v1::TreeJobInfo& job) {
   const std::string files =
       job.first_lost_file().empty()
           ? "it"
-          : fmt::format("{} in it, first {},", CountText(job.lost_files(), "file"),
+          : fmt::format("{} in it, including {},", CountText(job.lost_files(), "file"),
                         Printable(job.first_lost_file()));
   return files +
-         " cannot be read completely, because the servers with the data were given up: see 'cairn "
-         "copies --only unreadable'";
+         " cannot be read completely, because the servers that stored the data were declared lost: "
+         "see 'cairn copies --only unreadable'";
 }
 
 }  // namespace cairn

@@ -28,7 +28,7 @@ Result<MountCaller> OpenMountForJobs(const std::string& named) {
   std::vector<MountEntry> mounts = ListMounts();
   std::erase_if(mounts, [](const MountEntry& mount) { return mount.type != kCairnMountType; });
   if (mounts.size() == 1) return MountCaller::OpenDirectory(mounts.front().mount_point);
-  return Fail(ErrorCode::kInvalidArgument, "this host has {}: name one with --mount",
+  return Fail(ErrorCode::kInvalidArgument, "this host has {}: specify one with --mount",
               CountText(mounts.size(), "Cairn mount"));
 }
 
@@ -61,31 +61,32 @@ Result<ExitCode> RunJobCancel(const JobVerbOptions& options, const Console& cons
   if (options.json) {
     PrintJson(JobJson(job), console);
   } else {
-    console.out << fmt::format("Job {} is cancelled. What it has built is removed.\n", job.id());
+    console.out << fmt::format("Job {} is cancelled. Its partial results will be removed.\n",
+                               job.id());
   }
   return ExitCode::kOk;
 }
 
 void AddJobVerbOptions(CLI::App& verb, JobVerbOptions& options) {
   verb.add_option("--mount", options.mount,
-                  "A directory below a mount; by default the current one, or the only mount")
+                  "Directory on a Cairn mount (default: the current directory, or the only mount)")
       ->type_name("DIR");
-  verb.add_flag("--json", options.json, "Answer in JSON");
+  verb.add_flag("--json", options.json, "Print JSON");
 }
 
 }  // namespace
 
 void AddJobVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& job = *app.add_subcommand("job", "Clones and restores of trees that are under way");
+  CLI::App& job = *app.add_subcommand("job", "List or cancel clone and restore jobs");
   job.require_subcommand(1);
   auto options = std::make_shared<JobVerbOptions>();
-  CLI::App& ls = *job.add_subcommand("ls", "Lists jobs with their progress, or how they ended");
+  CLI::App& ls = *job.add_subcommand("ls", "List jobs with their progress or result");
   AddJobVerbOptions(ls, *options);
   ls.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunJobLs(*options, console); };
   });
-  CLI::App& cancel = *job.add_subcommand("cancel", "Ends a job, and removes what it has built");
-  cancel.add_option("id", options->id, "The job")
+  CLI::App& cancel = *job.add_subcommand("cancel", "Cancel a job and remove its partial results");
+  cancel.add_option("id", options->id, "Job ID from 'cairn job ls'")
       ->required()
       ->check(ListedNumberOf("job", "job ls"));
   AddJobVerbOptions(cancel, *options);

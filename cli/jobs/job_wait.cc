@@ -28,7 +28,7 @@ constexpr Duration kLongestJobStandstill = std::chrono::minutes(10);
 constexpr uint64_t kInodesOfSmallTree = 256;
 
 Status JobGoesOn(ErrorCode code, const std::string& cause, uint64_t id) {
-  return Status::Error(code, "{}; job {} goes on, see 'cairn job ls' and 'cairn job cancel {}'",
+  return Status::Error(code, "{}; job {} continues, see 'cairn job ls' and 'cairn job cancel {}'",
                        cause, id, id);
 }
 
@@ -72,7 +72,7 @@ Status AwaitJob(const MountCaller& mount, bool no_wait, v1::TreeJobInfo& job,
     ASSIGN_OR_RETURN(job, FetchJob(mount, job.id()));
     if (job.done_inodes() != done_inodes) standstill = Deadline::After(kLongestJobStandstill);
     if (standstill.Passed()) {
-      return JobGoesOn(ErrorCode::kDeadlineExceeded, "nothing has moved for 10 minutes", job.id());
+      return JobGoesOn(ErrorCode::kDeadlineExceeded, "no progress for 10 minutes", job.id());
     }
   }
   if (!no_wait) AwaitTrashCleanUp(mount, job, interruption);
@@ -82,8 +82,8 @@ Status AwaitJob(const MountCaller& mount, bool no_wait, v1::TreeJobInfo& job,
 }  // namespace
 
 void AddJobOptions(CLI::App& verb, JobOptions& options) {
-  verb.add_flag("--no-wait", options.no_wait, "End as soon as the job has begun");
-  verb.add_flag("--json", options.json, "Answer in JSON");
+  verb.add_flag("--no-wait", options.no_wait, "Return as soon as the job has started");
+  verb.add_flag("--json", options.json, "Print JSON");
 }
 
 std::string ShownPath(const std::string& path) {
@@ -96,7 +96,7 @@ std::string ShownPath(const std::string& path) {
 Result<MountCaller> OpenAboveBoth(v1::CloneRequest& request) {
   std::string& source = *request.mutable_source();
   std::string& target = *request.mutable_target();
-  if (target.empty()) return Fail(ErrorCode::kInvalidArgument, "the target is empty");
+  if (target.empty()) return Fail(ErrorCode::kInvalidArgument, "the target path is empty");
   const std::string directory = std::filesystem::path(ShownPath(target)).parent_path().string();
   ASSIGN_OR_RETURN(const LocalFile file, FindLocalFile(source));
   struct stat from{};
@@ -106,7 +106,8 @@ Result<MountCaller> OpenAboveBoth(v1::CloneRequest& request) {
     return Fail(Status::FromErrno(errno, Printable(directory)));
   }
   if (from.st_dev != to.st_dev) {
-    return Fail(ErrorCode::kCrossDevice, "{} and {} lie on different mounts: use one, or 'cp -a'",
+    return Fail(ErrorCode::kCrossDevice,
+                "{} and {} are on different mounts: use a single mount, or copy with 'cp -a'",
                 Printable(source), Printable(directory));
   }
   // The source may be the top of the mount, so it is named by way of an entry that it could have.
@@ -121,7 +122,7 @@ Result<ExitCode> RunCloneRequest(const MountCaller& mount, const v1::CloneReques
   v1::TreeJobInfo job;
   const Status started = mount.Change(v1::FILES_CLONE, request, job);
   if (!started.ok()) {
-    return Fail(started.code(), "cannot make {}: {}", Printable(request.shown_target()),
+    return Fail(started.code(), "cannot create {}: {}", Printable(request.shown_target()),
                 CauseOfJob(started.code(), started.message()));
   }
   RETURN_IF_ERROR(FollowJob(mount, job, options, console));
@@ -148,27 +149,27 @@ Result<ExitCode> FollowJob(const MountCaller& mount, v1::TreeJobInfo& job,
   RETURN_IF_ERROR(AwaitJob(mount, options.no_wait, job, console));
   if (job.code() != 0) {
     const auto code = static_cast<ErrorCode>(job.code());
-    return Fail(code, "job {} has not made {}: {}", job.id(), Printable(job.target()),
+    return Fail(code, "job {} failed to create {}: {}", job.id(), Printable(job.target()),
                 CauseOfJob(code, job.message()));
   }
   if (options.json) {
     PrintJson(JobJson(job), console);
   } else if (!job.has_ended()) {
-    console.out << fmt::format("Job {} makes {}. 'cairn job ls' shows how far it is.\n", job.id(),
-                               Printable(job.target()));
+    console.out << fmt::format("Job {} is creating {}. 'cairn job ls' shows its progress.\n",
+                               job.id(), Printable(job.target()));
   } else {
     console.out << fmt::format("{} {} ({}).\n",
                                job.kind() == v1::TreeJobOrder::CLONE ? "Cloned to" : "Restored",
                                Printable(job.target()), JobProgressText(job));
     if (job.is_kept_in_trash()) {
       console.out << fmt::format(
-          "Keeping what was there would exceed a quota, so it is in the trash as {}. It stays for "
-          "7 days, unless the disks fill up.\n",
+          "Keeping the previous version would exceed a quota, so it is in the trash as {}. It is "
+          "kept for 7 days, unless space runs low.\n",
           Printable(KeptPathOf(job)));
       if (FindLocalFile(KeptPathOf(job)))
-        console.out << "What could not be removed is still at that path.\n";
+        console.out << "Entries that could not be removed are still at that path.\n";
     } else if (!job.kept_name().empty()) {
-      console.out << fmt::format("What was there is now {}.\n", Printable(KeptPathOf(job)));
+      console.out << fmt::format("The previous version is now {}.\n", Printable(KeptPathOf(job)));
       console.out << "Programs that have those files open keep using them until they reopen.\n";
     }
     if (!job.kept_name().empty() && job.done_inodes() > kInodesOfSmallTree) {

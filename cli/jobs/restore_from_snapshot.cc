@@ -62,7 +62,8 @@ Result<bool> HasSnapshot(const std::filesystem::path& directory, const std::stri
   RETURN_IF_ERROR(mount.Call(v1::FILES_LIST_SNAPSHOTS, v1::ListSnapshotsRequest(), list));
   for (const v1::SnapshotInfo& snapshot : list.snapshots()) {
     if (snapshot.name() != name) continue;
-    return Fail(ErrorCode::kExists, "a real entry .snapshots hides the snapshots of {}: rename it",
+    return Fail(ErrorCode::kExists,
+                "an existing entry named .snapshots hides the snapshots of {}: rename it",
                 Printable(directory.string()));
   }
   return false;
@@ -100,7 +101,7 @@ bool IsAbsentFromSnapshot(const PlaceInSnapshot& place) {
 Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
                                             const std::string& name) {
   if (name.empty() || name == "." || name == ".." || name.find('/') != std::string::npos) {
-    return Fail(ErrorCode::kInvalidArgument, "'{}' is no name of a snapshot", Printable(name));
+    return Fail(ErrorCode::kInvalidArgument, "invalid snapshot name '{}'", Printable(name));
   }
   PlaceInSnapshot place{path, std::filesystem::path(".snapshots") / name, {}};
   std::optional<PlaceInSnapshot> nearest;
@@ -123,11 +124,12 @@ Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
   }
   if (nearest) return *nearest;
   if (!closed.empty()) {
-    return Fail(ErrorCode::kAccessDenied,
-                "you may not search {}, so its snapshots are out of reach: change its mode first",
-                Printable(closed.string()));
+    return Fail(
+        ErrorCode::kAccessDenied,
+        "cannot access the snapshots of {} without search permission: change its mode first",
+        Printable(closed.string()));
   }
-  return Fail(ErrorCode::kNotFound, "neither {} nor a directory above it has a snapshot {}",
+  return Fail(ErrorCode::kNotFound, "neither {} nor any parent directory has a snapshot {}",
               Printable(path.string()), Printable(name));
 }
 
@@ -167,7 +169,7 @@ Status MakeMissingParents(const MountCaller& mount, const PlaceInSnapshot& place
       status = MakeDirectoryLike(then, now);
       if (status.ok()) {
         console.err << fmt::format(
-            "cairn: created {} without any quota, layout or trash time that it had\n",
+            "cairn: created {} without its previous quota, layout or trash retention\n",
             Printable(now.string()));
       }
     }
@@ -193,10 +195,11 @@ Status CheckParentsGuardAsBefore(const PlaceInSnapshot& place) {
     ASSIGN_OR_RETURN(const LocalFile live, FindLocalFile(now.string()));
     ASSIGN_OR_RETURN(const LocalFile past, FindLocalFile(then.string()));
     if (past.inode % kFirstInodeInSnapshots == live.inode) continue;
-    return Status::Error(ErrorCode::kPermission,
-                         "the new directory {} admits more users than the snapshot's (owner {}, "
-                         "mode {:o}, group {}): change its permissions, or use --to PATH",
-                         Printable(now.string()), was.st_uid, was.st_mode & ALLPERMS, was.st_gid);
+    return Status::Error(
+        ErrorCode::kPermission,
+        "the new directory {} is accessible to more users than in the snapshot (owner {}, mode "
+        "{:o}, group {}): change its permissions, or use --to PATH",
+        Printable(now.string()), was.st_uid, was.st_mode & ALLPERMS, was.st_gid);
   }
   return OkStatus();
 }
@@ -217,17 +220,18 @@ Status CheckLinksLeadAsBefore(const std::string& typed, const std::string& name)
     const std::filesystem::path then = place->directory / place->snapshot / place->rest;
     if (std::filesystem::is_directory(std::filesystem::symlink_status(then, error))) {
       return Status::Error(ErrorCode::kNotDirectory,
-                           "{} was a directory and is now a symbolic link: name the path that it "
-                           "leads to, or copy from {}",
+                           "{} was a directory and is now a symbolic link: specify the link's "
+                           "target, or copy from {}",
                            Printable(link.string()), Printable(then.string()));
     }
     const std::filesystem::path before = std::filesystem::read_symlink(then, error);
     const std::filesystem::path now = std::filesystem::read_symlink(link, error);
     if (before.empty() || before == now) continue;
-    return Status::Error(
-        ErrorCode::kNotDirectory,
-        "the symbolic link {} led to {} and now leads to {}: name the path without it",
-        Printable(link.string()), Printable(before.string()), Printable(now.string()));
+    return Status::Error(ErrorCode::kNotDirectory,
+                         "the symbolic link {} pointed to {} and now points to {}: specify the "
+                         "path without the link",
+                         Printable(link.string()), Printable(before.string()),
+                         Printable(now.string()));
   }
   return OkStatus();
 }
@@ -293,12 +297,12 @@ Result<ExitCode> RestoreWithJournals(const MountCaller& mount, const v1::CloneRe
 
 void WarnOfLinks(const LocalFile& source, const std::string& target, const Console& console) {
   if (S_ISLNK(source.mode)) {
-    console.err << fmt::format("cairn: {} is a symbolic link: what it leads to is not restored\n",
+    console.err << fmt::format("cairn: {} is a symbolic link: its target is not restored\n",
                                Printable(target));
   }
   if (struct stat now{};
       ::lstat(target.c_str(), &now) == 0 && S_ISREG(now.st_mode) && now.st_nlink > 1) {
-    console.err << fmt::format("cairn: the other hard links of {} keep the present contents\n",
+    console.err << fmt::format("cairn: the other hard links of {} keep the current contents\n",
                                Printable(target));
   }
 }
@@ -314,8 +318,8 @@ void WarnOfSameName(const PlaceInSnapshot& place, const std::string& name, const
 void WarnOfNewOwner(const std::string& source, const Console& console) {
   struct stat past{};
   if (::geteuid() == 0 || ::lstat(source.c_str(), &past) != 0 || past.st_uid == ::geteuid()) return;
-  console.err << "cairn: the restored files will be yours: only a restore by root or the owner "
-                 "keeps their owners\n";
+  console.err << "cairn: the restored files will be owned by you: ownership is preserved only when "
+                 "root or the owner restores them\n";
 }
 
 Result<ExitCode> RestoreBesideShells(const MountCaller& mount, v1::CloneRequest request,
@@ -337,7 +341,8 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   ASSIGN_OR_RETURN(const std::filesystem::path path, ResolveRestoredPath(options.path));
   ASSIGN_OR_RETURN(const PlaceInSnapshot place, FindPlaceInSnapshot(path, options.name));
   if (const auto link = FindLinkOnPath(place.directory / place.snapshot, place.rest)) {
-    return Fail(ErrorCode::kNotDirectory, "{} is a symbolic link: restore it, or what it leads to",
+    return Fail(ErrorCode::kNotDirectory,
+                "{} is a symbolic link: restore either the link or its target",
                 Printable(link->string()));
   }
   v1::CloneRequest request;
@@ -350,10 +355,11 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   if (!source) {
     if (source.error().code() != ErrorCode::kNotFound) return Fail(source.error());
     if (place.rest.string().find(".snapshots/") != std::string::npos) {
-      return Fail(ErrorCode::kNotFound, "give the original path, without .snapshots/NAME");
+      return Fail(ErrorCode::kNotFound, "specify the original path, without .snapshots/NAME");
     }
-    return Fail(ErrorCode::kNotFound, "the snapshot {} of {} has no {}", Printable(options.name),
-                Printable(place.directory.string()), Printable(place.rest.string()));
+    return Fail(ErrorCode::kNotFound, "the snapshot {} of {} does not contain {}",
+                Printable(options.name), Printable(place.directory.string()),
+                Printable(place.rest.string()));
   }
   if (std::error_code error;
       options.to && !S_ISDIR(source->mode) &&
@@ -364,8 +370,8 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
   }
   if (!options.replace && FindLocalFile(request.shown_target())) {
     return Fail(ErrorCode::kExists,
-                "{} exists: restore it to another place with --to PATH, or in its place with "
-                "--replace, which keeps what is there under another name",
+                "{} exists: use --to PATH to restore elsewhere, or --replace to restore in place "
+                "and keep the current version under another name",
                 Printable(request.shown_target()));
   }
   RETURN_IF_ERROR(CheckNoPostgresUses(request.shown_source(), request.shown_target(), console));
@@ -390,13 +396,13 @@ Result<ExitCode> RunRestoreFromSnapshot(const SnapshotRestoreOptions& options,
 
 void AddRestoreFromSnapshotVerb(CLI::App& snapshot, Action& chosen) {
   CLI::App& verb =
-      *snapshot.add_subcommand("restore", "Brings a file or a tree back from a snapshot");
+      *snapshot.add_subcommand("restore", "Restore a file or directory tree from a snapshot");
   auto options = std::make_shared<SnapshotRestoreOptions>();
-  verb.add_option("path", options->path, "The snapshot's directory, or what is or was below it")
-      ->required();
-  verb.add_option("name", options->name, "The snapshot")->required();
-  AddTextOption(verb, "--to", options->to, "Put it here, on the same mount")->type_name("PATH");
-  verb.add_flag("--replace", options->replace, "Give what is there another name");
+  verb.add_option("path", options->path, "Original path of the file or directory")->required();
+  verb.add_option("name", options->name, "Snapshot name")->required();
+  AddTextOption(verb, "--to", options->to, "Restore to this path, on the same mount")
+      ->type_name("PATH");
+  verb.add_flag("--replace", options->replace, "Replace the target, keeping it under another name");
   AddJobOptions(verb, options->job);
   verb.callback([&chosen, options] {
     options->path = ResolveInRemovedDirectory(options->path);

@@ -31,8 +31,8 @@ Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source
     if (target.ends_with(suffix) &&
         HasSizeOfDatabase(target.substr(0, target.size() - suffix.size()))) {
       return Fail(ErrorCode::kExists,
-                  "{} is a journal, and would corrupt the present database: restore the database, "
-                  "which brings it along",
+                  "{} is a journal, and would corrupt the current database: restore the database "
+                  "instead, which also restores its journal",
                   Printable(target));
     }
     if (!HasSizeOfDatabase(source)) continue;
@@ -41,8 +41,8 @@ Result<std::vector<std::string>> FindJournalsToRestore(const std::string& source
     // An empty WAL belongs to a running program, but an empty rollback journal may be left over.
     if (now && (now->st_size > 0 || suffix != "-journal")) {
       return Fail(ErrorCode::kExists,
-                  "{} is a journal of the present database, and would corrupt the restored one: "
-                  "stop its program and move both away, or use --to PATH",
+                  "{} is a journal of the current database, and would corrupt the restored one: "
+                  "stop the application and move both files elsewhere, or use --to PATH",
                   Printable(path));
     }
   }

@@ -83,19 +83,19 @@ Result<ExitCode> RunBench(const BenchOptions& options, const Console& console) {
 }  // namespace
 
 void AddBenchVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("bench", "Measures a directory against this machine's disk");
+  CLI::App& verb = *app.add_subcommand("bench", "Benchmark a directory against a local disk");
   verb.footer(
-      "It runs one thread, writes at most 1 GiB in each place, and removes what it has made.\n"
-      "Reads bypass this machine's cache, but not the caches of the servers.");
+      "Uses one thread, writes at most 1 GiB in each directory, and removes its files afterwards.\n"
+      "Reads bypass this host's cache, but not the servers' caches.");
   auto options = std::make_shared<BenchOptions>();
-  verb.add_option("directory", options->directory, "A directory below a mount")->required();
-  verb.add_option("--local", options->local, "The directory to compare it with")
+  verb.add_option("directory", options->directory, "Directory on a Cairn mount")->required();
+  verb.add_option("--local", options->local, "Local directory to compare with")
       ->capture_default_str();
-  verb.add_option("--seconds", options->seconds, "The time for all workloads, at most")
+  verb.add_option("--seconds", options->seconds, "Time limit for the whole benchmark")
       ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunBench(*options, console); };
   });

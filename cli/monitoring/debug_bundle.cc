@@ -46,7 +46,7 @@ Status RunInto(std::vector<std::string> words, const Descriptor& output) {
   if (error != 0) return Status::FromErrno(error, "timeout");
   int status = 0;
   if (TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) == child && status == 0) return OkStatus();
-  return Status::Error(ErrorCode::kIoError, "{} has failed", program);
+  return Status::Error(ErrorCode::kIoError, "{} failed", program);
 }
 
 // The files of a bundle, in a temporary directory. A part that cannot be had is noted.
@@ -60,7 +60,7 @@ class Bundle {
 
   void Add(const std::string& name, std::string_view text) {
     std::ofstream file(PathFor(name), std::ios::binary);
-    if (!(file << text << std::flush)) NoteMissing(name, "it cannot be written");
+    if (!(file << text << std::flush)) NoteMissing(name, "cannot write the file");
   }
   void AddOutputOf(const std::string& name, std::vector<std::string> words) {
     const Descriptor file(open(PathFor(name).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
@@ -130,7 +130,7 @@ Status AddServers(const ClusterOptions& cluster, const Interruption& interruptio
     return OkStatus();
   }
   if (!servers->knows_chunkservers())
-    bundle.NoteMissing("chunkservers", "only a leader knows them");
+    bundle.NoteMissing("chunkservers", "cannot be listed without a leader");
   uint64_t done = 0;
   for (const ServerProcess& server : servers->all()) {
     progress.Show({"asking", "servers", done++, servers->all().size()});
@@ -225,12 +225,12 @@ Result<ExitCode> MakeBundle(const BundleOptions& options, const Console& console
 
 void AddDebugBundleVerb(CLI::App& debug, Action& chosen) {
   CLI::App& verb =
-      *debug.add_subcommand("bundle", "Packs the state, configuration and logs of all servers");
+      *debug.add_subcommand("bundle", "Collect the state, configuration and logs of all servers");
   verb.footer(
-      "It holds no keys and no contents of files, but names of hosts and some of files.\n"
-      "The exit code is 7 if a part is missing.");
+      "The bundle contains host names and some file names, but no keys or file contents.\n"
+      "The exit code is 7 if the bundle is incomplete.");
   auto options = std::make_shared<BundleOptions>();
-  verb.add_option("file", options->file, "A new file; cairn-debug-TIME.tar.gz unless given");
+  verb.add_option("file", options->file, "Archive to create (default: cairn-debug-TIME.tar.gz)");
   AddClusterOptions(verb, options->cluster);
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return MakeBundle(*options, console); };

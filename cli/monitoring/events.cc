@@ -114,11 +114,11 @@ Result<ExitCode> ShowEvents(const EventsOptions& options, const Console& console
 }  // namespace
 
 void AddEventsVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("events", "What happened, oldest first");
+  CLI::App& verb = *app.add_subcommand("events", "Show the cluster's event log, oldest first");
   auto options = std::make_shared<EventsOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_flag("--follow", options->follow, "Go on with what happens from now; Ctrl-C ends it");
-  verb.add_option("--limit", options->limit, "The last so many; all that are kept unless given")
+  verb.add_flag("--follow", options->follow, "Keep printing new events until interrupted");
+  verb.add_option("--limit", options->limit, "Show only this many recent events (default: all)")
       ->check(CLI::Range(1, 1000000));
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ShowEvents(*options, console); };

@@ -44,7 +44,7 @@ bool IsWrong(const v1::ChunkFinding& finding) {
 }
 
 std::string Seen(const v1::CheckChunksResponse& all) {
-  return CountText(all.chunks_seen(), "stored chunk") + " looked at";
+  return CountText(all.chunks_seen(), "stored chunk") + " checked";
 }
 
 // "2 ORPHAN (8.0 KiB, 1 set aside), 1 MISSING"
@@ -91,8 +91,10 @@ void PrintFindings(const v1::CheckChunksResponse& all, const Console& console) {
 void PrintWrongSums(const v1::CheckSumsResponse& sums, const Console& console) {
   if (sums.wrong_sums() == 0) return;
   for (const std::string& example : sums.examples()) console.out << example << "\n";
-  console.out << CountText(sums.wrong_sums(), "sum") << " of 'cairn du' did not match the files: "
-              << (sums.recounts() ? "all are being counted anew" : "--repair counts all anew")
+  console.out << CountText(sums.wrong_sums(), "usage total")
+              << " of 'cairn du' did not match the files: "
+              << (sums.recounts() ? "all totals are being recalculated"
+                                  : "use --repair to recalculate all totals")
               << "\n";
 }
 
@@ -101,17 +103,17 @@ void PrintSummary(const v1::CheckChunksResponse& all, const FilesAtRisks& risks,
   PrintFindings(all, console);
   PrintWrongSums(sums, console);
   for (const uint32_t server : all.silent_servers()) {
-    console.out << fmt::format("chunkserver {} did not answer: what it stores was not looked at\n",
+    console.out << fmt::format("chunkserver {} did not respond: its chunks were not checked\n",
                                server);
   }
   for (const v1::FilesAtRisk& files : risks) console.out << FilesAtRiskText(files);
   const std::string counts = CountsText(all);
   const bool saw_all = all.silent_servers().empty() && risks.empty() && sums.wrong_sums() == 0;
-  const char* const clean = saw_all ? "all is well" : "no fault among these";
+  const char* const clean = saw_all ? "no problems found" : "no errors in these chunks";
   console.out << Seen(all) << ": " << (counts.empty() ? clean : counts) << "\n";
   const bool orphans = counts.find("ORPHAN") != std::string::npos;
   if (orphans && !repair) {
-    console.out << "--repair sets ORPHAN chunks aside; they are deleted a day later\n";
+    console.out << "use --repair to set aside ORPHAN chunks; they are deleted a day later\n";
   }
 }
 
@@ -265,12 +267,12 @@ Result<ExitCode> Fsck(const FsckOptions& options, const Console& console) {
 
 void AddFsckVerb(CLI::App& app, Action& chosen) {
   CLI::App& verb = *app.add_subcommand(
-      "fsck", "Compares what chunkservers store with the files there are; changes nothing");
+      "fsck", "Check stored chunks against file metadata (read-only by default)");
   auto options = std::make_shared<FsckOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_flag("--repair", options->repair,
-                "Set chunks that belong to no file aside; they are deleted a day later. Count "
-                "wrong sums anew");
+  verb.add_flag(
+      "--repair", options->repair,
+      "Set aside orphaned chunks (deleted a day later) and recalculate incorrect usage totals");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Fsck(*options, console); };
   });

@@ -37,7 +37,7 @@ Status FsckRanges::Advance(const InodeRange& range, const v1::CheckChunksRespons
   } else if (page.next_inode() > range.after) {
     open->after = page.next_inode();
   } else {
-    return {ErrorCode::kInternal, "the metaserver does not get any further"};
+    return {ErrorCode::kInternal, "the metaserver made no progress with the check"};
   }
   return OkStatus();
 }

@@ -102,9 +102,9 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
     const auto& first = static_cast<const v1::GetHealthResponse&>(*answers.best().answer);
     health.MergeFrom(AwaitHealthFiles(client, answers.best().address, first, files_wait));
   } else {
-    *health.add_items() = MakeHealthItem(
-        HealthCode::kMetaNotAsked, "chunkservers",
-        "they are not judged: no leader answers here, and only a leader hears them");
+    *health.add_items() = MakeHealthItem(HealthCode::kMetaNotAsked, "chunkservers",
+                                         "their state is unknown: only the leader tracks it, and "
+                                         "no leader is reachable from this host");
   }
   return health;
 }
@@ -160,17 +160,17 @@ Result<ExitCode> ShowHealth(const HealthOptions& options, const Console& console
 }  // namespace
 
 void AddHealthVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb =
-      *app.add_subcommand("health", "What is wrong with a cluster; nothing, if all is well");
+  CLI::App& verb = *app.add_subcommand("health", "Report cluster health problems");
   auto options = std::make_shared<HealthOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_flag("--check", options->check,
-                "Exit 0 if all is well, 1 on warnings, 2 on errors or no answer");
+                "Exit 0 if healthy, 1 on warnings, 2 on errors or no response");
   verb.add_flag("--cluster-only", options->cluster_only,
                 "Ignore problems that concern only users' data, such as full quotas");
-  verb.add_option("path", options->path, "Ask through the mount of this path; needs no certificate")
+  verb.add_option("path", options->path,
+                  "Query through the mount of this path; needs no certificate")
       ->excludes("--dir", "--cluster");
-  verb.add_flag("--advice", options->advice, "Also say what to do; the default on a terminal");
+  verb.add_flag("--advice", options->advice, "Show recommended actions (default on a terminal)");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ShowHealth(*options, console); };
   });

@@ -21,7 +21,7 @@ Result<std::string> FindDefaultMountPath() {
     if (first == nullptr) first = &mount;
     if (SplitMountSource(mount.source).servers == SplitMountSource(first->source).servers) continue;
     return Fail(ErrorCode::kInvalidArgument,
-                "several clusters are mounted: give a path, such as {} or {}",
+                "several clusters are mounted: specify a path, such as {} or {}",
                 Printable(first->mount_point), Printable(mount.mount_point));
   }
   if (first == nullptr) return Fail(ErrorCode::kNotFound, "no Cairn file system is mounted");

@@ -78,7 +78,7 @@ void AddLogLevelVerb(CLI::App& log, Action& chosen) {
   verb.add_option("level", options->level, "trace, debug, info, warn or error")
       ->required()
       ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error"}));
-  verb.add_option("--for", options->duration, "How long: 90s, 10m, 2h; at most 7d")
+  verb.add_option("--for", options->duration, "Duration of the change: 90s, 10m, 2h; at most 7d")
       ->capture_default_str();
   AddClusterOptions(verb, options->cluster);
   verb.callback([&chosen, options] {

@@ -52,7 +52,7 @@ void PrintPools(const v1::GetStatusResponse& status, const Console& console) {
 // Of one that does not lead: who it is and how old what it says may be.
 std::string Source(const v1::MetaserverStatus& meta) {
   if (meta.role() == "leader" || meta.role() == "unborn") return "";
-  return fmt::format("  as seen by metaserver {} ({}), which last heard a leader {:.1f} s ago",
+  return fmt::format("  as seen by metaserver {} ({}), last leader contact {:.1f} s ago",
                      meta.server(), meta.role(),
                      static_cast<double>(meta.leader_silent_ms()) / 1000);
 }
@@ -183,11 +183,12 @@ Result<ExitCode> RunStatus(const StatusOptions& options, const Console& console)
 }  // namespace
 
 void AddStatusVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("status", "Servers, groups, pools and mounts of a cluster");
+  CLI::App& verb =
+      *app.add_subcommand("status", "Show a cluster's servers, placement groups, pools and mounts");
   auto options = std::make_shared<StatusOptions>();
   AddClusterOptions(verb, options->cluster);
-  CLI::Option* watch = verb.add_flag("--watch", options->watch, "Again and again, until Ctrl-C");
-  verb.add_option("--every", options->every_s, "Seconds between two pictures")
+  CLI::Option* watch = verb.add_flag("--watch", options->watch, "Refresh until interrupted");
+  verb.add_option("--every", options->every_s, "Refresh interval in seconds")
       ->transform(DurationAsNumber())
       ->needs(watch)
       ->check(CLI::Range(1, 86400))

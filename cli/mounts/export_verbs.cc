@@ -55,8 +55,9 @@ Status ExplainOlderLeader(const Status& status) {
 
 void TellEndedSessions(uint32_t count, const Console& console) {
   if (count == 0) return;
-  console.out << fmt::format("ended the session of {} mount{}; files open there answer EIO\n",
-                             count, count == 1 ? "" : "s");
+  console.out << fmt::format(
+      "ended the session of {} mount{}; files open there now fail with EIO\n", count,
+      count == 1 ? "" : "s");
 }
 
 Status CheckExportText(std::string_view what, const std::string& text) {
@@ -100,7 +101,7 @@ Result<ExitCode> RunExportSet(const ExportOptions& options, const Console& conso
     return ExitCode::kOk;
   }
   console.out << fmt::format("{} may mount {} ({}, squash {}){}\n", rule.name(), rule.path(),
-                             AccessText(rule), SquashText(rule), changed ? "" : ", as before");
+                             AccessText(rule), SquashText(rule), changed ? "" : ", unchanged");
   if (response.first()) {
     console.out << "this is the first export: client certificates without one are refused now\n";
   }
@@ -128,7 +129,7 @@ Result<ExitCode> RunExportRemove(const ExportOptions& options, const Console& co
   }
   console.out << "removed the export of " << options.name << "\n";
   if (response.last()) {
-    console.out << "no export is left: every client certificate may mount everything\n";
+    console.out << "no exports remain: every client certificate may mount everything\n";
   }
   TellEndedSessions(response.ended_sessions(), console);
   return ExitCode::kOk;
@@ -170,25 +171,27 @@ Result<ExitCode> RunExportLs(const ExportOptions& options, const Console& consol
 }
 
 void AddExportSetOptions(CLI::App& verb, ExportOptions& options) {
-  verb.add_option("--path", options.path, "The directory, counted from the root of the cluster")
+  verb.add_option("--path", options.path, "Directory to export, as a path from the cluster root")
       ->required();
-  verb.add_flag("--ro", options.read_only, "Allow reading only");
-  verb.add_option("--squash", options.squash, "Anonymous users: none (the default), root or all")
+  verb.add_flag("--ro", options.read_only, "Export read-only");
+  verb.add_option("--squash", options.squash,
+                  "Users to map to the anonymous user: none (default), root or all")
       ->check(CLI::IsMember({"none", "root", "all"}));
   const CLI::Range ids(uint32_t{0}, UINT32_MAX - 1);
-  verb.add_option("--anonuid", options.anonymous_uid, "The anonymous user (default: 65534)")
+  verb.add_option("--anonuid", options.anonymous_uid, "Anonymous user ID (default: 65534)")
       ->check(ids);
-  verb.add_option("--anongid", options.anonymous_gid, "The anonymous group (default: 65534)")
+  verb.add_option("--anongid", options.anonymous_gid, "Anonymous group ID (default: 65534)")
       ->check(ids);
   verb.footer(
-      "Replaces the whole export of that name. Once a cluster has an export, client certificates\n"
-      "without one are refused. Mounts whose rights change lose their open files.");
+      "Replaces any existing export of that name. Once a cluster has an export, client "
+      "certificates\n"
+      "without one are refused. Mounts whose permissions change lose their open files.");
 }
 
 }  // namespace
 
 void AddExportVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& group = *app.add_subcommand("export", "What each client certificate may mount");
+  CLI::App& group = *app.add_subcommand("export", "Control what each client certificate may mount");
   group.require_subcommand(1);
   auto options = std::make_shared<ExportOptions>();
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
@@ -199,9 +202,9 @@ void AddExportVerbs(CLI::App& app, Action& chosen) {
     });
     return verb;
   };
-  CLI::App& set = add("set", "Let a client certificate mount one directory", RunExportSet);
+  CLI::App& set = add("set", "Allow a client certificate to mount one directory", RunExportSet);
   add("ls", "List the exports", RunExportLs);
-  CLI::App& remove = add("remove", "Take the export of a client certificate away", RunExportRemove);
+  CLI::App& remove = add("remove", "Remove the export of a client certificate", RunExportRemove);
   for (CLI::App* verb : {&set, &remove}) {
     verb->add_option("name", options->name, "The name given to 'cairn tls issue client'")
         ->required();

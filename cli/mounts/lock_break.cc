@@ -5,6 +5,7 @@
 #include "cli/connection/admin_client.h"
 #include "cli/mounts/lock_target.h"
 #include "cli/verb.h"
+#include "common/printable.h"
 
 namespace cairn {
 
@@ -29,9 +30,10 @@ Status CheckWhose(AdminClient& client, const BreakOptions& options, Deadline dea
     if (!status.waiting()) sessions.insert(status.lock().session());
   }
   if (sessions.size() < 2) return OkStatus();
-  return Status::Error(ErrorCode::kNotEmpty,
-                       "{} mounts have locks there: say --session, or --all ('cairn lock ls')",
-                       sessions.size());
+  return Status::Error(
+      ErrorCode::kNotEmpty,
+      "{} mounts hold locks on this file: specify --session or --all (see 'cairn lock ls')",
+      sessions.size());
 }
 
 Result<uint64_t> ParseOwner(const std::string& text) {
@@ -39,13 +41,13 @@ Result<uint64_t> ParseOwner(const std::string& text) {
   const char* end = text.data() + text.size();
   const auto parsed = std::from_chars(text.data(), end, owner, 16);
   if (parsed.ec == std::errc() && parsed.ptr == end) return owner;
-  return Fail(ErrorCode::kInvalidArgument, "'{}' is no owner that 'cairn lock ls' shows", text);
+  return Fail(ErrorCode::kInvalidArgument, "invalid lock owner '{}': see 'cairn lock ls'", text);
 }
 
 Result<ExitCode> Break(BreakOptions options, const Console& console) {
   RETURN_IF_ERROR(FindLockedFile(options.target));
   if (options.target.inode == 0) {
-    return Fail(ErrorCode::kInvalidArgument, "name the file, by a path or by --inode");
+    return Fail(ErrorCode::kInvalidArgument, "specify the file by path or with --inode");
   }
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.target.cluster));
   const Deadline deadline = Deadline::After(kChangeTime);
@@ -60,12 +62,14 @@ Result<ExitCode> Break(BreakOptions options, const Console& console) {
   v1::BreakLockResponse response;
   RETURN_IF_ERROR(client.CallLeader("BreakLock", request, response, deadline));
   if (response.broken() == 0 && !client.repeated()) {
-    return Fail(ErrorCode::kNotFound, "nobody who is meant has a lock there");
+    return Fail(ErrorCode::kNotFound, "no matching lock is held on {}: see 'cairn lock ls'",
+                options.target.path.empty() ? fmt::format("inode {}", options.target.inode)
+                                            : Printable(options.target.path));
   }
   if (options.target.cluster.json) {
     PrintJsonOf(response, console);
   } else {
-    console.out << response.broken() << " broken; whoever had a lock was not told\n";
+    console.out << response.broken() << " broken; the lock holders were not notified\n";
   }
   return ExitCode::kOk;
 }
@@ -74,15 +78,15 @@ Result<ExitCode> Break(BreakOptions options, const Console& console) {
 
 void AddLockBreakVerb(CLI::App& lock, Action& chosen) {
   CLI::App& verb = *lock.add_subcommand(
-      "break", "Takes the locks of a file from their holder, which is not told");
+      "break", "Forcibly release a file's locks without notifying their holders");
   auto options = std::make_shared<BreakOptions>();
   AddClusterOptions(verb, options->target.cluster);
   AddLockedFile(verb, options->target);
-  verb.add_option("--session", options->session, "Only those of this mount")
+  verb.add_option("--session", options->session, "Break only the locks of this session")
       ->check(ListedNumberOf("session", "session ls"));
-  verb.add_option("--owner", options->owner, "Only those of this process or open file")
+  verb.add_option("--owner", options->owner, "Break only the locks of this process or open file")
       ->needs("--session");
-  verb.add_flag("--all", options->all, "Those of all mounts");
+  verb.add_flag("--all", options->all, "Break the locks of all mounts");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Break(*options, console); };
   });

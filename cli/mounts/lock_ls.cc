@@ -56,7 +56,7 @@ Result<ExitCode> List(LockTarget target, const Console& console) {
 }  // namespace
 
 void AddLockLsVerb(CLI::App& lock, Action& chosen) {
-  CLI::App& verb = *lock.add_subcommand("ls", "Who has locked what, and who waits for it");
+  CLI::App& verb = *lock.add_subcommand("ls", "List file locks with their holders and waiters");
   auto target = std::make_shared<LockTarget>();
   AddClusterOptions(verb, target->cluster);
   AddLockedFile(verb, *target);

@@ -5,8 +5,8 @@
 namespace cairn {
 
 void AddLockedFile(CLI::App& verb, LockTarget& target) {
-  CLI::Option* path = verb.add_option("path", target.path, "A local path below a mount");
-  verb.add_option("--inode", target.inode, "The file's inode instead")
+  CLI::Option* path = verb.add_option("path", target.path, "File on a Cairn mount");
+  verb.add_option("--inode", target.inode, "Select the file by inode number")
       ->check(ListedNumberOf("inode", "lock ls"))
       ->excludes(path);
 }

@@ -102,14 +102,15 @@ Status CheckMountPointGiven(const MountOptionsGiven& given) {
   const bool is_source = given.first.find(":/") < given.first.find('/');
   if (!given.second.empty() || !is_source) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument,
-                       "say where to mount it: cairn mount {} MOUNTPOINT", given.first);
+                       "missing mount point; usage: cairn mount {} MOUNTPOINT", given.first);
 }
 
 // A directory of the cluster is written with a colon before it.
 Status CheckSourceIsNoPath(const MountOptionsGiven& given) {
   if (given.second.empty() || !given.first.starts_with('/')) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument,
-                       "'{0}' names no metaserver; did you mean ':{0}'?", given.first);
+                       "invalid source '{0}': no metaserver specified; did you mean ':{0}'?",
+                       given.first);
 }
 
 // Source, mount point and options, as cairn-fuse takes them. The mount point is as the kernel names
@@ -151,20 +152,20 @@ Result<ExitCode> Mount(const MountOptionsGiven& given, const Console& console) {
 }  // namespace
 
 void AddMountVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("mount", "Mounts a cluster as a local directory");
+  CLI::App& verb = *app.add_subcommand("mount", "Mount a cluster on a local directory");
   auto given = std::make_shared<MountOptionsGiven>();
   given->cluster.use = CertificateUse::kMount;
   AddClusterOptions(verb, given->cluster);
   // Two words, not a list: of that "[fd00::1]" would be another one.
   verb.add_option("source", given->first,
-                  "HOST[:PORT],...[:/DIRECTORY] or :/DIRECTORY; may be left out: the cluster's own")
+                  "HOST[:PORT],...[:/DIRECTORY] or :/DIRECTORY (default: the configured cluster)")
       ->required();
   verb.add_option("mount_point", given->second, "An existing directory");
   verb.add_option("-o", given->options, "Mount options, comma-separated");
   verb.add_flag("-f,--foreground", given->foreground, "Stay in the foreground");
   CLI::Option* fstab = verb.add_flag("--print-fstab", given->print_fstab,
-                                     "Mount nothing; print the line for /etc/fstab");
-  verb.add_flag("--print-unit", given->print_unit, "Mount nothing; print the unit for systemd")
+                                     "Print an /etc/fstab line instead of mounting");
+  verb.add_flag("--print-unit", given->print_unit, "Print a systemd unit instead of mounting")
       ->excludes(fstab);
   verb.callback([&chosen, given] {
     chosen = [given](const Console& console) {

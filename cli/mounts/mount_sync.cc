@@ -154,7 +154,8 @@ Status StatusOfSync(const SyncAnswer& answer) {
   if (answer.lost_files == 0) {
     if (answer.halted == 0) return OkStatus();
     return {ErrorCode::kIoError,
-            "the mount has lost changes with a session, and no `cairn resume` has followed"};
+            "the mount is halted because it lost changes when its session ended: check its log, "
+            "then run `cairn resume`"};
   }
   std::string text = fmt::format("writes or changes of {} {} were lost: {}", answer.lost_files,
                                  answer.lost_files == 1 ? "file" : "files", cause);
@@ -164,7 +165,7 @@ Status StatusOfSync(const SyncAnswer& answer) {
     text += (named++ == 0 ? ". Paths in the cluster: " : ", ") + Printable(std::string(path));
   }
   if (named < answer.lost_files && !cause.ends_with(kIncompleteAdvice))
-    text += ". The mount's log names them all";
+    text += ". The mount's log lists all affected files";
   return {ErrorCode::kIoError, text};
 }
 

@@ -51,9 +51,9 @@ Result<ExitCode> ResumeMount(const ResumeOptions& options, const Console& consol
   if (options.json) {
     PrintJson({{"mount_point", Printable(mount_point)}, {"was_halted", was_halted}}, console);
   } else if (was_halted) {
-    console.out << "the mount accepts changes again; its log names what was lost\n";
+    console.out << "the mount accepts changes again; its log lists the lost changes\n";
   } else {
-    console.out << "the mount had not halted\n";
+    console.out << "the mount was not halted\n";
   }
   return ExitCode::kOk;
 }
@@ -61,11 +61,10 @@ Result<ExitCode> ResumeMount(const ResumeOptions& options, const Console& consol
 }  // namespace
 
 void AddResumeVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb =
-      *app.add_subcommand("resume", "Lets a mount accept changes again after it has lost some");
+  CLI::App& verb = *app.add_subcommand("resume", "Resume a mount that halted after losing changes");
   auto options = std::make_shared<ResumeOptions>();
-  verb.add_option("mount_point", options->mount_point, "Where it is mounted")->required();
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_option("mount_point", options->mount_point, "Mount point")->required();
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ResumeMount(*options, console); };
   });

@@ -26,7 +26,7 @@ Result<ExitCode> Evict(const EvictOptions& options, const Console& console) {
     PrintJson({{"evicted", std::to_string(options.session)}}, console);
   } else {
     console.out << "session " << options.session
-                << " is shut out; its locks and files pass on within seconds\n";
+                << " is evicted; its locks and open files are released within seconds\n";
   }
   return ExitCode::kOk;
 }
@@ -35,10 +35,10 @@ Result<ExitCode> Evict(const EvictOptions& options, const Console& console) {
 
 void AddSessionEvictVerb(CLI::App& session, Action& chosen) {
   CLI::App& verb = *session.add_subcommand(
-      "evict", "Shuts a mount out: files it has open answer EIO, what it did not flush is lost");
+      "evict", "Evict a mount: its open files fail with EIO, and unflushed writes are lost");
   auto options = std::make_shared<EvictOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("session", options->session, "Its id, as 'cairn session ls' shows it")
+  verb.add_option("session", options->session, "Session ID from 'cairn session ls'")
       ->required()
       ->check(ListedNumberOf("session", "session ls"));
   verb.callback([&chosen, options] {

@@ -47,7 +47,7 @@ Result<ExitCode> ListSessions(const ClusterOptions& options, const Console& cons
 }  // namespace
 
 void AddSessionLsVerb(CLI::App& session, Action& chosen) {
-  CLI::App& verb = *session.add_subcommand("ls", "One line for each mount");
+  CLI::App& verb = *session.add_subcommand("ls", "List client sessions, one per mount");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
   verb.callback([&chosen, options] {

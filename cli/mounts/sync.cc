@@ -92,16 +92,17 @@ Result<ExitCode> SyncPathOnMount(const SyncVerbOptions& options, const Console& 
 
 void AddSyncVerb(CLI::App& app, Action& chosen) {
   CLI::App& verb =
-      *app.add_subcommand("sync", "Brings all writes of a mount to disk, and reports lost ones");
+      *app.add_subcommand("sync", "Flush a mount's pending writes to disk and report lost writes");
   auto options = std::make_shared<SyncVerbOptions>();
-  verb.add_option("path", options->path, "On the mount; losses at or below it are reported")
+  verb.add_option("path", options->path,
+                  "Path on the mount; lost writes at or below it are reported")
       ->required();
   verb.add_flag("--list-incomplete", options->lists,
                 "Sync only this path, and list its files that have lost writes");
   verb.add_flag("--accept-incomplete", options->accepts,
-                "Likewise, and let jobs and transactions use them as they are")
+                "Like --list-incomplete, but also allow jobs and transactions to use the files")
       ->excludes("--list-incomplete");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return SyncPathOnMount(*options, console); };
   });

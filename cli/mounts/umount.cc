@@ -75,9 +75,11 @@ Status UnmountOnceFree(const std::string& mount_point, bool lazy) {
 Status AwaitWriteBack(const std::optional<ProcessIdentity>& server, Deadline deadline,
                       const Console& console) {
   const auto tell = [&](const std::string& text) { console.err << text << '\n'; };
-  if (!server || AwaitEnd("a mount that writes back", *server, deadline, tell)) return OkStatus();
+  if (!server || AwaitEnd("a mount that is flushing writes", *server, deadline, tell))
+    return OkStatus();
   return Status::Error(ErrorCode::kDeadlineExceeded,
-                       "unmounted, but pid {} is still writing back; it goes on", server->pid);
+                       "unmounted, but pid {} is still writing back data in the background",
+                       server->pid);
 }
 
 // What to say of a mount that is gone here and lives on; empty: it has ended.
@@ -86,7 +88,7 @@ std::string TellOfOthers(const MountEntry& mount) {
   if (places.empty()) {
     const auto ended = [&] { return !IsInUse(mount); };
     if (WaitUntil(Deadline::After(kLetGoTime), ended)) return "";
-    return "it is still in use elsewhere, and goes on writing back";
+    return "it is still in use elsewhere, and write-back continues";
   }
   std::string text = "it is still mounted at ";
   for (const MountPlace& place : places) {
@@ -107,7 +109,7 @@ Status StatusOfUnansweredSync(const MountSyncRequest& request, const Status& err
     if (!TakesSyncRequests(request, Deadline::After(kSignOfLifeTime))) return error;
     return Status::Error(ErrorCode::kUnavailable, "it is still syncing: {}", error.message());
   }
-  console.err << "the mount cannot be asked, so nothing proves that its writes are on disk: "
+  console.err << "cannot query the mount to confirm that its writes are on disk: "
               << error.message() << '\n';
   return OkStatus();
 }
@@ -158,8 +160,8 @@ Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
   const bool keeps_writes = synced.code() == ErrorCode::kUnavailable;
   if (keeps_writes && !options.force) {
     return Fail(synced.code(),
-                "{} stays mounted, because {}. Bring the servers back and try again, or give those "
-                "writes up with `cairn umount --force`",
+                "{} stays mounted, because {}. Bring the servers back online and try again, or "
+                "discard those writes with `cairn umount --force`",
                 options.mount_point, synced.message());
   }
   const Status unmounted = UnmountAndWait(*mount, options, !synced.ok(), deadline, console);
@@ -170,7 +172,7 @@ Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
   }
   if (!synced.ok()) {
     return Fail(ErrorCode::kIoError,
-                "{} is unmounted, but writes may be lost, which the mount's log then names: {}",
+                "{} is unmounted, but writes may be lost (see the mount's log for the files): {}",
                 options.mount_point, synced.message());
   }
   if (options.json) PrintJson({{"unmounted", Printable(mount_point)}}, console);
@@ -179,14 +181,14 @@ Result<ExitCode> Umount(const UmountOptions& options, const Console& console) {
 }  // namespace
 
 void AddUmountVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("umount", "Takes a mount away");
+  CLI::App& verb = *app.add_subcommand("umount", "Flush pending writes and unmount");
   auto options = std::make_shared<UmountOptions>();
-  verb.add_option("mount_point", options->mount_point, "Where it is mounted")->required();
+  verb.add_option("mount_point", options->mount_point, "Mount point")->required();
   verb.add_flag("--lazy,-l", options->lazy,
-                "Now for new opens, in the end when all files are closed");
+                "Detach now, and finish unmounting when all files are closed");
   verb.add_flag("--force", options->force,
-                "Also if writes cannot reach the servers; those writes are lost");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+                "Unmount even if pending writes cannot be flushed; they are lost");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Umount(*options, console); };
   });

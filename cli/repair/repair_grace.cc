@@ -22,7 +22,7 @@ ExitCode TellGrace(const GraceOptions& options, const v1::Settings& settings,
     PrintJsonOf(settings, console);
     return ExitCode::kOk;
   }
-  console.out << "the copies of a disk that is away are made anew after "
+  console.out << "the replicas of an offline disk are rebuilt after "
               << (settings.has_grace_seconds() ? DurationInWords(settings.grace_seconds())
                                                : "30 seconds, the default")
               << "\n";
@@ -39,7 +39,8 @@ Result<std::optional<uint32_t>> ParseGrace(const std::string& text) {
   if (text == "default") return std::nullopt;
   ASSIGN_OR_RETURN(const std::chrono::seconds grace, ParseDuration(text));
   if (grace <= kLongestGrace) return static_cast<uint32_t>(grace.count());
-  return Fail(ErrorCode::kInvalidArgument, "the grace is at most 30 days, not {}", text);
+  return Fail(ErrorCode::kInvalidArgument, "the grace period must be at most 30 days, not {}",
+              text);
 }
 
 // SetSettings replaces all settings, so those of the leader are read first. A leader of release 0.2
@@ -52,8 +53,8 @@ Result<ExitCode> SetGrace(const GraceOptions& options, const Console& console) {
   RETURN_IF_ERROR(client.CallLeader("GetStatus", v1::GetStatusRequest(), status, deadline));
   if (seconds && status.cluster_version() < kLargeMapClusterVersion) {
     return Fail(ErrorCode::kNotSupported,
-                "setting the grace needs cluster version {}: upgrade all servers, then run 'cairn "
-                "upgrade finalize'",
+                "setting the grace period needs cluster version {}: upgrade all servers, then run "
+                "'cairn upgrade finalize'",
                 kLargeMapClusterVersion);
   }
   v1::GetRepairResponse repair;
@@ -71,10 +72,10 @@ Result<ExitCode> SetGrace(const GraceOptions& options, const Console& console) {
 
 void AddRepairGraceVerb(CLI::App& repair, Action& chosen) {
   CLI::App& verb = *repair.add_subcommand(
-      "grace", "Shows or sets how long a disk may be away before its copies are made anew");
+      "grace", "Show or set how long a disk may be offline before its replicas are rebuilt");
   auto options = std::make_shared<GraceOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("time", options->time, "30s, 10m, 2h; or default");
+  verb.add_option("time", options->time, "Grace period: 30s, 10m, 2h or default");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) {
       return options->time.empty() ? ShowGrace(*options, console) : SetGrace(*options, console);

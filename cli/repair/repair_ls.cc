@@ -23,14 +23,14 @@ void PrintRecord(const v1::RepairRecord& repair, const Console& console) {
   } else if (repair.has_ended()) {
     const std::string copied = repair.has_copied_bytes()
                                    ? FormatBytes(repair.copied_bytes()) + " copied"
-                                   : "and copied where it differed";
+                                   : "differences copied";
     console.out << fmt::format(
-        "no repair is under way; the last: {} to {}, {}, {} compared, {}\n",
+        "no repair is in progress; last repair: {} to {}, {}, {} compared, {}\n",
         LocalTime(repair.started().seconds()), LocalTime(repair.ended().seconds()),
         CountText(repair.groups_total(), "group"), FormatBytes(repair.done_bytes()), copied);
   } else {
-    console.out << "no repair is under way, and there was none; "
-                   "it takes a few seconds to notice a server that has failed\n";
+    console.out << "no repair is in progress, and none has run; detecting a failed server takes a "
+                   "few seconds\n";
   }
 }
 
@@ -66,17 +66,18 @@ Result<ExitCode> ListRepair(const RepairLsOptions& options, const Console& conso
   console.out << RebalanceText(repair.rebalance());
   PrintRecord(repair.repair(), console);
   PrintGroups(repair, options.all ? repair.groups_size() : kFirstGroups, console);
-  if (!led) console.out << "which groups are short of copies is not known without a leader\n";
+  if (!led) console.out << "degraded placement groups cannot be listed without a leader\n";
   return ExitCode::kOk;
 }
 }  // namespace
 
 void AddRepairLsVerb(CLI::App& repair, Action& chosen) {
   CLI::App& verb =
-      *repair.add_subcommand("ls", "How the repair stands, and which groups are short of copies");
+      *repair.add_subcommand("ls", "Show repair progress and degraded placement groups");
   auto options = std::make_shared<RepairLsOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_flag("--all", options->all, "All groups, not the first 20; JSON always has all");
+  verb.add_flag("--all", options->all,
+                "List all groups instead of the first 20 (implied by --json)");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ListRepair(*options, console); };
   });

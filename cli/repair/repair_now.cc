@@ -20,7 +20,7 @@ Result<ExitCode> RepairNow(const RepairNowOptions& options, const Console& conso
   if (options.cluster.json) {
     PrintJsonOf(request, console);
   } else {
-    console.out << "nobody waits any longer for "
+    console.out << "skipping the grace period for "
                 << (options.server == 0 ? "servers that are down"
                                         : fmt::format("server {} while it is down", options.server))
                 << "\n";
@@ -31,7 +31,7 @@ Result<ExitCode> RepairNow(const RepairNowOptions& options, const Console& conso
 
 void AddRepairNowVerb(CLI::App& repair, Action& chosen) {
   CLI::App& verb = *repair.add_subcommand(
-      "now", "Makes the copies of servers that are down anew at once, without the grace time");
+      "now", "Rebuild the replicas of offline servers now, skipping the grace period");
   auto options = std::make_shared<RepairNowOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("--server", options->number_or_host, "Only this chunkserver, by number or host")

@@ -36,7 +36,7 @@ std::string RateText(const v1::RepairRecord& repair) {
 std::string Headline(const v1::RepairRecord& repair) {
   std::string line = "REPAIR since " + LocalTime(repair.started().seconds());
   if (repair.servers().empty()) return line + "\n";
-  return line + fmt::format(" of what chunkserver{} {} kept\n",
+  return line + fmt::format(" of the data on chunkserver{} {}\n",
                             repair.servers_size() > 1 ? "s" : "",
                             absl::StrJoin(repair.servers(), ", "));
 }
@@ -60,7 +60,7 @@ std::string TimeLeft(uint64_t seconds) {
   const auto about = [seconds](uint64_t unit, const char* name) {
     return fmt::format("about {} {}", (seconds + unit - 1) / unit, name);
   };
-  if (seconds == 0) return "time left not known";
+  if (seconds == 0) return "time left unknown";
   if (seconds <= 90) return about(1, "s");
   if (seconds <= 90 * 60) return about(60, "min");
   if (seconds <= 48 * 3600) return about(3600, "h");

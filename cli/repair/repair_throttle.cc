@@ -17,8 +17,9 @@ ExitCode TellThrottle(const ThrottleOptions& options, const v1::Settings& settin
     return ExitCode::kOk;
   }
   const uint64_t rate = settings.copy_bytes_per_second();
-  console.out << "while clients use a server it copies at most "
-              << (rate == 0 ? "at the rate that they leave" : FormatBytes(rate) + "/s") << "\n";
+  console.out << "repair rate limit per server under client load: "
+              << (rate == 0 ? "the bandwidth that clients leave unused" : FormatBytes(rate) + "/s")
+              << "\n";
   return ExitCode::kOk;
 }
 
@@ -52,7 +53,7 @@ Result<ExitCode> SetThrottle(const ThrottleOptions& options, const Console& cons
 
 void AddRepairThrottleVerb(CLI::App& repair, Action& chosen) {
   CLI::App& verb = *repair.add_subcommand(
-      "throttle", "Shows or sets how fast a server copies while clients use it");
+      "throttle", "Show or set a server's repair rate limit under client load");
   auto options = std::make_shared<ThrottleOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("rate", options->rate, "Bytes per second: 512K, 50M, 1G; or default");

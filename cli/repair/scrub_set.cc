@@ -18,8 +18,8 @@ Result<ExitCode> SetPeriod(const ScrubSetOptions& options, const Console& consol
   if (options.every != "default") {
     ASSIGN_OR_RETURN(period, ParseDuration(options.every));
     if (period < kShortest) {
-      return Fail(ErrorCode::kInvalidArgument, "a pass takes a minute at least, not {}",
-                  options.every);
+      return Fail(ErrorCode::kInvalidArgument,
+                  "the scrub interval must be at least 1 minute, not {}", options.every);
     }
   }
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
@@ -34,7 +34,7 @@ Result<ExitCode> SetPeriod(const ScrubSetOptions& options, const Console& consol
   if (options.cluster.json) {
     PrintJsonOf(request.settings(), console);
   } else {
-    console.out << "all that is stored is read once in "
+    console.out << "all data is scrubbed once every "
                 << (period.count() == 0 ? "14d" : options.every) << "\n";
   }
   return ExitCode::kOk;
@@ -42,11 +42,10 @@ Result<ExitCode> SetPeriod(const ScrubSetOptions& options, const Console& consol
 }  // namespace
 
 void AddScrubSetVerb(CLI::App& scrub, Action& chosen) {
-  CLI::App& verb =
-      *scrub.add_subcommand("set", "Sets within what time all that is stored is read once");
+  CLI::App& verb = *scrub.add_subcommand("set", "Set how often all data is scrubbed");
   auto options = std::make_shared<ScrubSetOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("--every", options->every, "12h, 14d; or default")->required();
+  verb.add_option("--every", options->every, "Scrub interval: 12h, 14d or default")->required();
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return SetPeriod(*options, console); };
   });

@@ -69,7 +69,7 @@ void AddServer(const v1::ChunkserverStatus& server, uint64_t order, ScrubLook& l
   }
   std::string how = ScrubPassText(pass);
   if (!scrubbed && !server.scrub().running()) how = "waits";
-  if (!server.up()) how = "not up, it reads all when it is back";
+  if (!server.up()) how = "offline, will be scrubbed when it returns";
   look.text += fmt::format("{}server {}: {}", look.text.empty() ? "" : "; ", server.server(), how);
 }
 
@@ -92,11 +92,11 @@ Result<ScrubLook> LookAtScrub(const ScrubStartOptions& options, const ScrubOrder
 std::string ScrubVerdict(const ScrubLook& look) {
   std::vector<std::string> troubles;
   if (look.silent_servers > 0) {
-    troubles.push_back(CountText(look.silent_servers, "server is", "servers are") + " not up");
+    troubles.push_back(CountText(look.silent_servers, "server is", "servers are") + " offline");
   }
   if (look.damaged_chunks > 0) {
     troubles.push_back(CountText(look.damaged_chunks, "stored chunk is", "stored chunks are") +
-                       " still damaged; 'cairn fsck' lists the files");
+                       " still corrupt; 'cairn fsck' lists the files");
   }
   if (look.has_diverged) {
     troubles.emplace_back("the replicas of the files above differ; see 'cairn scrub inspect'");
@@ -107,7 +107,7 @@ std::string ScrubVerdict(const ScrubLook& look) {
   if (look.has_old_server) {
     troubles.emplace_back("servers older than 0.4 miss diverged replicas; upgrade and scrub again");
   }
-  if (troubles.empty()) troubles.emplace_back("all is well");
+  if (troubles.empty()) troubles.emplace_back("no problems found");
   return fmt::format("read {} on {}: {}", FormatBytes(look.step.done),
                      CountText(look.up_servers, "server"), fmt::join(troubles, ", and "));
 }
@@ -165,16 +165,16 @@ Result<ExitCode> AwaitScrub(const ScrubStartOptions& options, const ScrubOrders&
     step.what = look.known ? look.step.what : look.text;
     progress.Show(step);
     if (deadline.Passed()) {
-      return Fail(ErrorCode::kDeadlineExceeded, "{}; the scrub goes on", look.text);
+      return Fail(ErrorCode::kDeadlineExceeded, "{}; the scrub continues", look.text);
     }
     if (!console.out.good()) return ExitCode::kFailed;  // nobody reads on
   } while (!interruption.Rest(std::min(kScrubLook, deadline.Left())));
-  return Fail(ErrorCode::kCancelled, "interrupted; the scrub goes on");
+  return Fail(ErrorCode::kCancelled, "interrupted; the scrub continues");
 }
 
 std::string OrderedText(uint32_t server) {
-  if (server == 0) return "every server reads all it stores now";
-  return fmt::format("server {} reads all it stores now", server);
+  if (server == 0) return "scrub started on all servers";
+  return fmt::format("scrub started on server {}", server);
 }
 
 Result<ExitCode> StartScrub(const ScrubStartOptions& options, const Console& console) {
@@ -194,16 +194,16 @@ Result<ExitCode> StartScrub(const ScrubStartOptions& options, const Console& con
 }  // namespace
 
 void AddScrubStartVerb(CLI::App& scrub, Action& chosen) {
-  CLI::App& verb = *scrub.add_subcommand(
-      "start", "Reads all that is stored now, as fast as the throttle of repairs allows");
+  CLI::App& verb =
+      *scrub.add_subcommand("start", "Verify all stored data now, subject to the repair throttle");
   auto options = std::make_shared<ScrubStartOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("--server", options->number_or_host, "Only this chunkserver, by number or host")
       ->type_name("SERVER")
       ->check(ServerNumberOrHost());
-  CLI::Option* wait =
-      verb.add_flag("--wait", options->wait, "Until all is read; exit code 7 if not all is whole");
-  verb.add_option("--timeout", options->timeout_s, "Seconds to wait; as long as it takes otherwise")
+  CLI::Option* wait = verb.add_flag("--wait", options->wait,
+                                    "Wait for the scrub to finish; exit 7 if problems remain");
+  verb.add_option("--timeout", options->timeout_s, "Maximum seconds to wait (default: no limit)")
       ->transform(DurationAsNumber())
       ->needs(wait)
       ->check(CLI::Range(1, 31536000));

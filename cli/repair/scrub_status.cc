@@ -56,7 +56,7 @@ Result<ExitCode> ShowScrubs(const ClusterOptions& options, const Console& consol
 
 void AddScrubStatusVerb(CLI::App& scrub, Action& chosen) {
   CLI::App& verb =
-      *scrub.add_subcommand("status", "How far each chunkserver is, and what it has found");
+      *scrub.add_subcommand("status", "Show each chunkserver's scrub progress and findings");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
   verb.callback([&chosen, options] {

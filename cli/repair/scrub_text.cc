@@ -15,10 +15,10 @@ std::string ScrubPassText(const v1::ScrubProgress& scrub) {
                                              static_cast<double>(total));
   std::string text = fmt::format("{} %", scrub.total_bytes() == 0 ? 100 : percent);
   if (scrub.found_blocks() > 0) {
-    text += fmt::format(", {} found, {} mended", scrub.found_blocks(), scrub.mended_blocks());
+    text += fmt::format(", {} found, {} repaired", scrub.found_blocks(), scrub.mended_blocks());
   }
   if (scrub.differing_chunks() > 0) {
-    text += fmt::format(", {} made equal", CountText(scrub.differing_chunks(), "chunk"));
+    text += fmt::format(", {} resynchronized", CountText(scrub.differing_chunks(), "chunk"));
   }
   return text;
 }

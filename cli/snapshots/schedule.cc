@@ -32,7 +32,7 @@ Status CheckWithoutCalendar(const v1::ScheduleSnapshotsRequest& request,
                             const v1::ListSnapshotsResponse& before) {
   if (request.schedule().has_at_seconds()) {
     return {ErrorCode::kNotSupported,
-            "--at and intervals of months need cluster version 4 and a mount of 0.4"};
+            "--at and monthly intervals need cluster version 4 and a mount of release 0.4"};
   }
   const auto& snapshots = before.snapshots();
   const auto scheduled = std::ranges::count_if(snapshots, &v1::SnapshotInfo::is_scheduled);
@@ -41,8 +41,8 @@ Status CheckWithoutCalendar(const v1::ScheduleSnapshotsRequest& request,
     return OkStatus();
   }
   return Status::Error(ErrorCode::kNotSupported,
-                       "the new retention may prune up to {}. Confirm with --no-grace; sparing "
-                       "them for a day needs cluster version 4 and a mount of 0.4",
+                       "the new retention may prune up to {}. Confirm with --no-grace; the one-day "
+                       "grace period needs cluster version 4 and a mount of release 0.4",
                        CountText(static_cast<uint64_t>(scheduled), "existing snapshot"));
 }
 
@@ -57,21 +57,23 @@ Result<v1::ListSnapshotsResponse> FetchSchedule(const MountCaller& mount) {
 }  // namespace
 
 void AddScheduleOptions(CLI::App& verb, ScheduleOptions& options) {
-  CLI::Option* every = AddTextOption(verb, "--every", options.every, "How often: 15min, 1h, daily");
+  CLI::Option* every =
+      AddTextOption(verb, "--every", options.every, "Snapshot interval: 15min, 1h, daily");
   CLI::Option* keep =
-      AddTextOption(verb, "--keep", options.keep, "Which ones stay: 24h,7d,4w,12mo");
+      AddTextOption(verb, "--keep", options.keep, "Retention policy: 24h,7d,4w,12mo");
   every->needs(keep);
   keep->needs(every);
   AddTextOption(verb, "--at", options.at, "Local time of day: 02:00")->needs(every);
-  verb.add_flag("--no-grace", options.no_grace, "Do not spare existing snapshots for a day")
+  verb.add_flag("--no-grace", options.no_grace,
+                "Prune existing snapshots without the one-day grace period")
       ->needs(every);
-  verb.add_flag("--off", options.off, "End the schedule; its snapshots stay")
+  verb.add_flag("--off", options.off, "Remove the schedule but keep its snapshots")
       ->excludes(every)
       ->excludes(keep);
   verb.footer(
       "24h,7d,4w keeps the newest snapshot of each of the last 24 hours, 7 days and 4 weeks that\n"
-      "have one. The units are s, min (or m), h, d, w, mo and y. Snapshots that were taken by\n"
-      "hand always stay.");
+      "have one. The units are s, min (or m), h, d, w, mo and y. Manual snapshots are never\n"
+      "pruned.");
 }
 
 Result<uint32_t> ChangeSchedule(const ScheduleOptions& options, const MountCaller& mount,
@@ -125,7 +127,8 @@ void PrintSnapshotSchedule(const v1::ListSnapshotsResponse& list, uint32_t unkep
                                LocalTime(schedule.spared_until_seconds()));
   }
   if (list.schedule_trouble().empty()) return;
-  console.out << Paint(console, Colour::kWarning, "The last try failed: " + list.schedule_trouble())
+  console.out << Paint(console, Colour::kWarning,
+                       "The last attempt failed: " + list.schedule_trouble())
               << "\n";
 }
 

@@ -63,7 +63,7 @@ Status ListOneDirectory(const SnapshotLsOptions& options, const MountCaller& mou
     console.out << fmt::format("The space of {} is still being freed.\n",
                                CountText(list.removing(), "removed snapshot"));
   }
-  if (!list.inherited().empty()) console.out << "From the directories above:\n";
+  if (!list.inherited().empty()) console.out << "Inherited from parent directories:\n";
   PrintSnapshotTable(list.inherited(), console);
   return OkStatus();
 }
@@ -105,7 +105,7 @@ Status ListAllDirectories(const SnapshotLsOptions& options, const MountCaller& m
         "{}{}: {}\n", &directory == directories.data() ? "" : "\n", QuotedPath(path.string()),
         directory.has_disk_bytes()
             ? FormatBytes(directory.disk_bytes()) + " of disk space are held only by snapshots"
-            : "the space is not measured yet");
+            : "space usage is not measured yet");
     PrintSnapshotTable(directory.snapshots(), console);
   }
   if (options.json) {
@@ -124,13 +124,13 @@ Result<std::string> FindDefaultMountPoint() {
   if (here != nullptr && here->type == kCairnMountType) return here->mount_point;
   std::erase_if(mounts, [](const MountEntry& mount) { return mount.type != kCairnMountType; });
   if (mounts.size() == 1) return mounts.front().mount_point;
-  return Fail(ErrorCode::kInvalidArgument, "this host has {}: name a directory",
+  return Fail(ErrorCode::kInvalidArgument, "this host has {}: specify a directory",
               CountText(mounts.size(), "Cairn mount"));
 }
 
 Result<ExitCode> RunSnapshotLs(SnapshotLsOptions options, const Console& console) {
   if (options.directory.empty()) {
-    if (!options.all) return Fail(ErrorCode::kInvalidArgument, "name a directory, or give --all");
+    if (!options.all) return Fail(ErrorCode::kInvalidArgument, "specify a directory or --all");
     ASSIGN_OR_RETURN(options.directory, FindDefaultMountPoint());
   }
   ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(options.directory));
@@ -166,9 +166,9 @@ Json JsonOfSnapshot(const v1::SnapshotInfo& snapshot) {
 void AddSnapshotLsVerb(CLI::App& snapshot, Action& chosen) {
   CLI::App& verb = *snapshot.add_subcommand("ls", "List the snapshots of a directory");
   auto options = std::make_shared<SnapshotLsOptions>();
-  verb.add_option("directory", options->directory, "A directory below a mount");
-  verb.add_flag("--all", options->all, "List those of all directories below too, with their space");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_option("directory", options->directory, "Directory on a Cairn mount");
+  verb.add_flag("--all", options->all, "Include subdirectories, and show space usage");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunSnapshotLs(*options, console); };
   });

@@ -43,7 +43,7 @@ Result<ExitCode> RunSnapshotCreate(const TreeSnapshotOptions& options, const Mou
   const auto listing = std::filesystem::path(options.directory) / ".snapshots";
   if (const Result<LocalFile> found = FindLocalFile(listing.string());
       found && found->inode < kFirstInodeInSnapshots) {
-    console.err << fmt::format("cairn: the real entry {} hides the snapshots: rename it\n",
+    console.err << fmt::format("cairn: the existing entry {} hides the snapshots: rename it\n",
                                QuotedPath(listing.string()));
   }
   if (options.json) {
@@ -85,12 +85,12 @@ Result<ExitCode> RunSnapshotRm(const TreeSnapshotOptions& options, const MountCa
     if (options.dry_run) answer["freed_files"] = std::to_string(files);
     PrintJson(answer, console);
   } else if (options.dry_run) {
-    console.out << fmt::format("Removing {} would free at least {} on each copy, and {}.\n",
+    console.out << fmt::format("Removing {} would free at least {} per replica, and {}.\n",
                                QuotedPath(request.name()), FormatBytes(bytes),
                                CountText(files, "file"));
-    console.out << "That includes what the trash keeps until the space is needed.\n";
+    console.out << "This includes data that stays in the trash until the space is needed.\n";
   } else {
-    console.out << fmt::format("{} is removed. Its room comes back in the background.\n",
+    console.out << fmt::format("Removed snapshot {}. Its space is freed in the background.\n",
                                QuotedPath(request.name()));
   }
   return ExitCode::kOk;
@@ -118,11 +118,12 @@ Status ExplainFailedDiff(const TreeSnapshotOptions& options, const Status& failu
   for (const CoveringSnapshot& each : above.value_or(std::vector<CoveringSnapshot>())) {
     if (each.info.name() != options.name || each.directory == ShownPath(options.directory))
       continue;
-    return Status::Error(ErrorCode::kNotFound,
-                         "the snapshot is one of a directory above: give {}, or run diff -r {} {}",
-                         QuotedPath(each.directory.string()),
-                         QuotedPath(options.directory + "/.snapshots/" + each.info.name()),
-                         QuotedPath(options.directory));
+    return Status::Error(
+        ErrorCode::kNotFound,
+        "the snapshot belongs to a parent directory: specify {}, or run diff -r {} {}",
+        QuotedPath(each.directory.string()),
+        QuotedPath(options.directory + "/.snapshots/" + each.info.name()),
+        QuotedPath(options.directory));
   }
   return failure;
 }
@@ -140,7 +141,8 @@ Result<ExitCode> RunSnapshotDiff(const TreeSnapshotOptions& options, const Mount
     for (const v1::Difference& difference : page.differences()) {
       lines += DifferenceLine(difference, options.json) + "\n";
     }
-    if (!(console.out << lines).flush()) return Fail(ErrorCode::kIoError, "the output has failed");
+    if (!(console.out << lines).flush())
+      return Fail(ErrorCode::kIoError, "cannot write the output");
     request.set_cursor(page.cursor());
   } while (!request.cursor().empty());
   return ExitCode::kOk;
@@ -166,13 +168,14 @@ Result<ExitCode> RunSnapshotSchedule(const TreeSnapshotOptions& options, const M
 }  // namespace
 
 void AddSnapshotVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& group = *app.add_subcommand("snapshot", "Keeps a directory as it is at one moment");
+  CLI::App& group =
+      *app.add_subcommand("snapshot", "Manage point-in-time snapshots of directories");
   group.require_subcommand(1);
   auto options = std::make_shared<TreeSnapshotOptions>();
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
     CLI::App& verb = *group.add_subcommand(name, help);
-    verb.add_option("directory", options->directory, "A directory below a mount")->required();
-    verb.add_flag("--json", options->json, "Answer in JSON");
+    verb.add_option("directory", options->directory, "Directory on a Cairn mount")->required();
+    verb.add_flag("--json", options->json, "Print JSON");
     verb.callback([&chosen, options, run] {
       chosen = [options, run](const Console& console) -> Result<ExitCode> {
         ASSIGN_OR_RETURN(const MountCaller mount, MountCaller::OpenDirectory(options->directory));
@@ -181,18 +184,21 @@ void AddSnapshotVerbs(CLI::App& app, Action& chosen) {
     });
     return verb;
   };
-  CLI::App& create = add("create", "Take one, and print where it is read", RunSnapshotCreate);
-  AddTextOption(create, "name", options->name, "Its name (default: the time)");
+  CLI::App& create = add("create", "Create a snapshot and print its path", RunSnapshotCreate);
+  AddTextOption(create, "name", options->name, "Snapshot name (default: the current time)");
   AddSnapshotLsVerb(group, chosen);
   AddSnapshotVersionsVerb(group, chosen);
-  CLI::App& remove = add("rm", "Remove one, and free what only it keeps", RunSnapshotRm);
-  AddTextOption(remove, "name", options->name, "Its name")->required();
-  remove.add_flag("--dry-run", options->dry_run, "Only say how much room that would free");
-  CLI::App& diff = add("diff", "List what has changed since one", RunSnapshotDiff);
-  AddTextOption(diff, "older", options->name, "The name of a snapshot")->required();
-  AddTextOption(diff, "newer", options->newer, "A later one (default: the directory as it is)");
-  AddScheduleOptions(add("schedule", "Show or set when they are taken", RunSnapshotSchedule),
-                     options->schedule);
+  CLI::App& remove =
+      add("rm", "Remove a snapshot and free the space that only it uses", RunSnapshotRm);
+  AddTextOption(remove, "name", options->name, "Snapshot name")->required();
+  remove.add_flag("--dry-run", options->dry_run, "Only show how much space would be freed");
+  CLI::App& diff = add("diff", "List the changes since a snapshot", RunSnapshotDiff);
+  AddTextOption(diff, "older", options->name, "Snapshot to compare from")->required();
+  AddTextOption(diff, "newer", options->newer,
+                "Snapshot to compare to (default: the live directory)");
+  AddScheduleOptions(
+      add("schedule", "Show or set the snapshot schedule and retention", RunSnapshotSchedule),
+      options->schedule);
   AddRestoreFromSnapshotVerb(group, chosen);
 }
 

@@ -94,14 +94,14 @@ Result<ExitCode> RunSnapshotVersions(const VersionsOptions& options, const Conso
   if (error) return Fail(Status::FromErrno(error.value(), QuotedPath(options.path)));
   ASSIGN_OR_RETURN(const std::vector<FileVersion> versions, FindVersions(path));
   if (versions.empty())
-    return Fail(ErrorCode::kNotFound, "no snapshot has {}", QuotedPath(path.string()));
+    return Fail(ErrorCode::kNotFound, "no snapshot contains {}", QuotedPath(path.string()));
   struct stat live{};
   const bool exists = ::lstat(path.c_str(), &live) == 0;
   const auto is_on_mount = [](const auto& link) {
     return FindLocalFile(link.string()).has_value();
   };
   if (std::ranges::any_of(FindFollowedLinks(options.path + "/"), is_on_mount)) {
-    console.err << fmt::format("cairn: these are the versions of {}, to which the link leads now\n",
+    console.err << fmt::format("cairn: these are the versions of {}, the link's current target\n",
                                QuotedPath(path.string()));
   }
   if (S_ISDIR(versions.back().attributes.st_mode)) {
@@ -134,8 +134,8 @@ Result<ExitCode> RunSnapshotVersions(const VersionsOptions& options, const Conso
 void AddSnapshotVersionsVerb(CLI::App& snapshot, Action& chosen) {
   CLI::App& verb = *snapshot.add_subcommand("versions", "List the versions of a file in snapshots");
   auto options = std::make_shared<VersionsOptions>();
-  verb.add_option("path", options->path, "A file below a mount, which may be deleted")->required();
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_option("path", options->path, "Existing or deleted file on a Cairn mount")->required();
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     options->path = ResolveInRemovedDirectory(options->path);
     chosen = [options](const Console& console) { return RunSnapshotVersions(*options, console); };

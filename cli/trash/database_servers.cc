@@ -22,11 +22,11 @@ Status CheckServersHaveClosed(const UndoScope& scope, const std::vector<TrashDel
                         std::filesystem::path(shown).filename().string())) {
         continue;
       }
-      return Status::Error(ErrorCode::kTextBusy,
-                           "a database server still has the removed file {} open: dump its data if "
-                           "it still answers, stop it without "
-                           "a checkpoint (SIGQUIT for PostgreSQL), and repeat the command",
-                           QuotedPath(shown));
+      return Status::Error(
+          ErrorCode::kTextBusy,
+          "a database server still has the removed file {} open: dump its data if it still "
+          "responds, stop it without a checkpoint (SIGQUIT for PostgreSQL), and repeat the command",
+          QuotedPath(shown));
     }
   }
   return OkStatus();

@@ -103,11 +103,9 @@ std::string NeededJournalText(const v1::TrashItem& journal) {
     return "this journal, which may have held the last transactions, was purged early because "
            "space was low";
   return fmt::format(
-      "this journal was removed separately, and may hold the last transactions. If it is of "
-      "another "
-      "version, it corrupts the database. So restore it with --id {} --to PATH, and try it beside "
-      "a "
-      "copy that you make before you open the database",
+      "this journal was removed separately, and may hold the last transactions. A journal from "
+      "another version would corrupt the database, so copy the database before you open it, "
+      "restore the journal with --id {} --to PATH, and test it with the copy",
       journal.id());
 }
 

@@ -26,10 +26,11 @@ Status RestoreRemovedParents(const std::filesystem::path& directory, uint64_t in
     }
   }));
   if (!entry || !entry->may_restore() || entry->is_read_only()) {
-    return Status::Error(ErrorCode::kNotFound,
-                         "the directory {} was removed too, and you cannot restore only a part of "
-                         "it: use --to PATH, or have its owner or remover restore all",
-                         Printable(directory.string()));
+    return Status::Error(
+        ErrorCode::kNotFound,
+        "the directory {} was removed too, and you cannot restore it partially: use --to PATH, or "
+        "ask its owner or the user who removed it to restore all of it",
+        Printable(directory.string()));
   }
   RETURN_IF_ERROR(
       RestoreRemovedParents(directory.parent_path(), entry->directory(), only_checks, console));

@@ -19,8 +19,8 @@ inline void AddTrashOption(CLI::App& verb, std::optional<uint32_t>& seconds) {
   const auto take = [&seconds](const std::string& text) {
     seconds = ParseTrashRetention(text).value_or(0);
   };
-  verb.add_option_function<std::string>(
-          "--trash", take, "A new cluster keeps removed files so long: 7d, off (default 1d)")
+  verb.add_option_function<std::string>("--trash", take,
+                                        "Trash retention of a new cluster: 7d, off (default 1d)")
       ->check(check)
       ->envname("CAIRN_TRASH")
       ->type_name("TIME");

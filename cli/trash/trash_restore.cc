@@ -62,9 +62,10 @@ Result<UndoCriteria> ParseUndoCriteria(const TrashRestoreOptions& options) {
       criteria.deletions.push_back(id);
     } else if (options.ids.size() > 1 || !absl::SimpleAtoi(id, &criteria.entry) ||
                criteria.entry == 0) {
-      return Fail(ErrorCode::kInvalidArgument,
-                  "invalid id '{}': give one entry or any deletions of 'cairn trash ls'",
-                  Printable(id));
+      return Fail(
+          ErrorCode::kInvalidArgument,
+          "invalid id '{}': specify either one entry or a list of deletions from 'cairn trash ls'",
+          Printable(id));
     }
   }
   if (!options.since || criteria.deletions.empty()) return criteria;
@@ -82,7 +83,7 @@ void PrintDeletions(const UndoScope& scope, const std::vector<TrashDeletion>& de
                        QuotedPath(scope.SourceOf((warns ? **journal : deletion.newest()).path())));
   }
   if (deletions.size() <= kMaxDeletionLines) return;
-  out << fmt::format("{}{} older ones, which 'cairn trash ls -r' lists\n", prefix,
+  out << fmt::format("{}{} older deletions (see 'cairn trash ls -r')\n", prefix,
                      deletions.size() - kMaxDeletionLines);
 }
 
@@ -102,17 +103,18 @@ Status NothingToRestore(const std::string& path, const TrashTree& tree,
                         const UndoCriteria& criteria) {
   if (!tree.is_live_directory && tree.items.empty() && IsExistingDirectory(path + "/")) {
     return Status::Error(ErrorCode::kNotFound,
-                         "it is a symbolic link: give {}/ for the directory that it points to",
+                         "it is a symbolic link: specify {}/ for the directory that it points to",
                          Printable(path));
   }
   const auto entry = std::ranges::find(tree.items, criteria.entry, &v1::TrashItem::id);
   if (entry != tree.items.end() && !entry->path().empty() && tree.named_depth == 0) {
-    return Status::Error(ErrorCode::kNotFound, "entry {} lies below it: give its own path, {}",
+    return Status::Error(ErrorCode::kNotFound,
+                         "entry {} is inside this directory: specify its own path, {}",
                          criteria.entry, QuotedPath(PathOfTrashItem(path, entry->path())));
   }
   if (!tree.is_live_directory || criteria.entry != 0) {
     return Status::Error(ErrorCode::kNotFound, "the trash has no {}{}",
-                         tree.items.empty() ? "" : "such entry of ",
+                         tree.items.empty() ? "" : "such entry for ",
                          Printable(std::filesystem::path(ShownPath(path)).filename().string()));
   }
   const auto is_of_program = [&](const v1::TrashItem& item) {
@@ -120,16 +122,18 @@ Status NothingToRestore(const std::string& path, const TrashTree& tree,
   };
   if (criteria.program && std::ranges::none_of(tree.items, is_of_program)) {
     return {ErrorCode::kNotFound,
-            "the trash has nothing of it from that program: see 'cairn trash ls -r'"};
+            "the trash has no entries for this path from that program: see 'cairn trash ls -r'"};
   }
   const auto is_earlier = [&](const v1::TrashItem& item) {
     return item.removed_ms() < criteria.since_ms.value_or(0);
   };
   if (!tree.items.empty() && std::ranges::all_of(tree.items, is_earlier)) {
-    return {ErrorCode::kNotFound, "the trash has nothing of it since then, only earlier deletions"};
+    return {ErrorCode::kNotFound,
+            "the trash has no entries for this path since that time, only earlier deletions"};
   }
-  return Status::Error(ErrorCode::kNotFound, "the trash has nothing of it that you may restore{}",
-                       tree.is_in_place ? " and whose name is free; see --to PATH" : "");
+  return Status::Error(ErrorCode::kNotFound,
+                       "the trash has no entries for this path that you may restore{}",
+                       tree.is_in_place ? " without a name conflict; see --to PATH" : "");
 }
 
 // The job of an interrupted command goes on, so a repeated command may find nothing left.
@@ -222,9 +226,9 @@ void ReportSurvivingJournals(const v1::TrashItem& database, PathUndo& undo) {
     struct stat journal{};
     if (suffix == "-shm" || ::stat(path.c_str(), &journal) != 0 || journal.st_size == 0) continue;
     std::string text = fmt::format("its last transactions may be in {}: ", QuotedPath(path));
-    text += database.is_taken() ? "save that now, and try it beside a copy of the restored file, "
-                                  "because it may also belong to the present database"
-                                : "copy that beside it";
+    text += database.is_taken() ? "save that file now, and test it with a copy of the restored "
+                                  "database, because it may belong to the current database instead"
+                                : "copy that file next to the restored database";
     const bool is_newer = journal.st_mtim.tv_sec * 1000 + journal.st_mtim.tv_nsec / 1'000'000 >
                           static_cast<int64_t>(database.removed_ms());
     const bool is_unlikely = database.is_taken() && is_newer && !database.is_open();
@@ -255,8 +259,8 @@ ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool j
   const Status unclear = Status::Error(
       ErrorCode::kInvalidArgument,
       "{}: {}it is unclear which deletion to undo, so nothing was restored. Choose with --id "
-      "ID[,ID] "
-      "or --since TIME, and check with --dry-run. Files whose names are taken need --to PATH",
+      "ID[,ID] or --since TIME, and check with --dry-run. Use --to PATH for files whose paths "
+      "already exist",
       Printable(path),
       undo.scope->tree().FindRestoredTop() != nullptr ? "it has been restored before, and " : "");
   PrintFailure(unclear, ExitCode::kRefused, json, console);
@@ -265,15 +269,14 @@ ExitCode RefuseUnclearUndo(const std::string& path, const PathUndo& undo, bool j
 }
 
 ExitCode RefuseMerge(const PathUndo& undo, bool json, const Console& console) {
-  const Status conflict =
-      Status::Error(ErrorCode::kExists,
-                    "the removed tree and the present one have {} in common, such as {}, so "
-                    "nothing was restored. "
-                    "Use --to PATH to get the removed tree beside it, or --merge to add the files "
-                    "whose names are free. If you remove the present one, restore with --id {}",
-                    CountText(undo.plan.conflicts.size(), "name"),
-                    QuotedPath(undo.scope->TargetOf(undo.plan.conflicts.front())),
-                    undo.choice.chosen.front().name);
+  const Status conflict = Status::Error(
+      ErrorCode::kExists,
+      "the removed tree and the current one have {} in common, such as {}, so nothing was "
+      "restored. Use --to PATH to restore elsewhere, or --merge to add only the files that do not "
+      "conflict. If you remove the current tree, restore with --id {}",
+      CountText(undo.plan.conflicts.size(), "name"),
+      QuotedPath(undo.scope->TargetOf(undo.plan.conflicts.front())),
+      undo.choice.chosen.front().name);
   PrintFailure(conflict, ExitCode::kRefused, json, console);
   return ExitCode::kRefused;
 }
@@ -286,7 +289,7 @@ Status CheckAllAreChosen(const std::vector<std::string>& names,
                                  [&](const auto& each) { return each.HasName(name); });
     };
     if (std::ranges::any_of(undos, has_it)) continue;
-    return Status::Error(ErrorCode::kNotFound, "the trash has no deletion {} there",
+    return Status::Error(ErrorCode::kNotFound, "the trash has no deletion {} for this path",
                          Printable(name));
   }
   return OkStatus();
@@ -333,7 +336,7 @@ void PrintPartsElsewhere(const std::vector<PathUndo>& undos, std::ostream& out) 
       if (deletion.is_temporary || !sizes.contains(id) || sizes.at(id) <= inside[id]) continue;
       if (printed.size() == kMaxDeletionLines || !printed.insert(id).second) continue;
       out << fmt::format(
-          "cairn: {0} also removed {1} elsewhere: to undo all of it, restore a directory above "
+          "cairn: {0} also removed {1} elsewhere: to undo all of it, restore a parent directory "
           "with --id {0}\n",
           deletion.name, CountText(sizes.at(id) - inside[id], "entry", "entries"));
     }
@@ -390,8 +393,9 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
 void AddTrashRestoreVerb(CLI::App& trash, Action& chosen) {
   CLI::App& verb = *trash.add_subcommand("restore", "Undo a deletion at or below a path");
   verb.footer(
-      "Nothing is overwritten. If several deletions could be meant, they are listed and the\n"
-      "exit code is 6. If some files cannot be restored, they are listed and it is 7.");
+      "Nothing is overwritten. If several deletions match, they are listed and the exit code is "
+      "6.\n"
+      "If some files cannot be restored, they are listed and the exit code is 7.");
   auto options = std::make_shared<TrashRestoreOptions>();
   // With extra arguments, CLI11 would take a name such as [id] for a list, and drop the brackets.
   verb.add_option("path", options->paths, "Files, directories or quoted patterns")
@@ -400,17 +404,18 @@ void AddTrashRestoreVerb(CLI::App& trash, Action& chosen) {
       ->allow_extra_args(false)
       ->take_all();
   AddTextOption(verb, "--since", options->since,
-                "Undo all deletions since then: 2h, '2026-11-26 12:30'")
+                "Undo all deletions since this time: 2h, '2026-11-26 12:30'")
       ->type_name("TIME");
   AddTextOption(verb, "--program", options->program, "Consider only this program's deletions")
       ->type_name("NAME");
-  AddTextOption(verb, "--to", options->to, "Put it here, on the same mount")->type_name("PATH");
-  verb.add_option("--id", options->ids, "An entry or deletions of 'cairn trash ls'")
+  AddTextOption(verb, "--to", options->to, "Restore to this path, on the same mount")
+      ->type_name("PATH");
+  verb.add_option("--id", options->ids, "Entry ID or deletion IDs from 'cairn trash ls'")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("ID");
   verb.add_flag("--merge", options->merge,
-                "Restore into a recreated directory although names are taken");
+                "Merge into a recreated directory, skipping names that exist");
   verb.add_flag("--dry-run", options->dry_run, "List what would be restored");
   AddJobOptions(verb, options->job);
   verb.callback([&chosen, options] {

@@ -29,11 +29,11 @@ Result<uint32_t> ParseTrashRetention(std::string_view text) {
   const Result<std::chrono::seconds> time = ParseDuration(text);
   RETURN_IF_ERROR(time);
   if (time->count() == 0) {
-    return Fail(ErrorCode::kInvalidArgument, "'{}' would keep nothing: say 'off' if you mean that",
-                text);
+    return Fail(ErrorCode::kInvalidArgument,
+                "a retention of '{}' would keep nothing: use 'off' to disable the trash", text);
   }
   if (*time > std::chrono::days(kLongestTrashRetentionDays)) {
-    return Fail(ErrorCode::kInvalidArgument, "the trash keeps nothing for more than {} days",
+    return Fail(ErrorCode::kInvalidArgument, "the trash retention must be at most {} days",
                 kLongestTrashRetentionDays);
   }
   return static_cast<uint32_t>(time->count());

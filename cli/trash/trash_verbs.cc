@@ -29,9 +29,8 @@ struct TrashOptions {
 };
 
 std::string RetentionSentence(const std::string& directory, uint32_t seconds) {
-  if (seconds == 0)
-    return fmt::format("What is removed from {} is not kept.", Printable(directory));
-  return fmt::format("What is removed from {} is kept for {}.", Printable(directory),
+  if (seconds == 0) return fmt::format("Files removed from {} are not kept.", Printable(directory));
+  return fmt::format("Files removed from {} are kept for {}.", Printable(directory),
                      TrashRetentionText(seconds));
 }
 
@@ -80,12 +79,13 @@ Result<ExitCode> ListTrash(const TrashOptions& options, const std::string& name,
     PrintTrashJson(items, options, console);
     return ExitCode::kOk;
   }
-  console.out << (items.empty() ? "The trash has nothing here.\n" : TrashHeaderLine());
+  console.out << (items.empty() ? "No trash entries found.\n" : TrashHeaderLine());
   for (TrashDeletion& each : GroupDeletions(items))
     PrintDeletion(std::move(each), options, console);
   if (items.empty() && !options.recursive) console.out << "Use -r to include subdirectories.\n";
   if (last.is_suspended()) {
-    console.err << "cairn: nothing is kept now, because the leader's disk is nearly full\n";
+    console.err << "cairn: the trash is suspended because the leader's disk is nearly full; "
+                   "removed files are not kept\n";
   } else if ((items.empty() || last.keep_seconds() == 0) &&
              IsExistingDirectory(options.directory + "/")) {
     console.out << RetentionSentence(options.directory, last.keep_seconds()) << "\n";
@@ -136,8 +136,8 @@ void MentionFormerDirectories(const std::string& directory, const Console& conso
   if (place->mount.Call(v1::FILES_LIST_TRASH, request, page).ok() &&
       std::ranges::any_of(page.items(), is_former)) {
     console.err << fmt::format(
-        "cairn: the trash still has an earlier directory {}: to erase that, empty the parent, or "
-        "move the present one away and repeat the command\n",
+        "cairn: the trash still has an earlier directory {}: to purge it, empty the parent's "
+        "trash, or rename the current directory and repeat the command\n",
         QuotedPath(directory));
   }
 }
@@ -182,12 +182,13 @@ Result<ExitCode> RunTrashEmpty(const TrashOptions& options, const Console& conso
   console.out << fmt::format("Removed {} from the trash.\n",
                              CountText(removed, "entry", "entries"));
   if (restoring > 0) {
-    console.out << fmt::format("Left {} because a restore is running: see 'cairn job ls'.\n",
+    console.out << fmt::format("Skipped {} because a restore is running: see 'cairn job ls'.\n",
                                CountText(restoring, "entry", "entries"));
   }
   if (refused > restoring) {
-    console.out << fmt::format("Left {} that others own and have removed, or that hold such.\n",
-                               CountText(refused - restoring, "entry", "entries"));
+    console.out << fmt::format(
+        "Skipped {} owned and removed by other users, or containing such entries.\n",
+        CountText(refused - restoring, "entry", "entries"));
   }
   return code;
 }
@@ -231,7 +232,7 @@ Result<ExitCode> RunTrashSet(const TrashOptions& options, const Console& console
 }  // namespace
 
 void AddTrashVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& group = *app.add_subcommand("trash", "What was removed, and is still kept");
+  CLI::App& group = *app.add_subcommand("trash", "List, restore or purge deleted files");
   group.require_subcommand(1);
   auto options = std::make_shared<TrashOptions>();
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
@@ -246,30 +247,30 @@ void AddTrashVerbs(CLI::App& app, Action& chosen) {
   };
   CLI::App& list = add("ls", "List the deletions in a directory, or of a file", RunTrashLs);
   AddTrashRestoreVerb(group, chosen);
-  CLI::App& empty = add("empty", "Remove for good what the trash has of a path", RunTrashEmpty);
-  CLI::App& set = add("set", "Say for how long removals from a tree are kept", RunTrashSet);
+  CLI::App& empty = add("empty", "Permanently delete the trash entries of a path", RunTrashEmpty);
+  CLI::App& set = add("set", "Set the trash retention of a directory tree", RunTrashSet);
   CLI::App& show = add("show", "Show the trash retention of a directory", RunTrashShow);
-  show.add_option("directory", options->directory, "A directory below a mount")
+  show.add_option("directory", options->directory, "Directory on a Cairn mount")
       ->capture_default_str();
   for (CLI::App* verb : {&list, &empty}) {
-    verb->add_option("directory", options->directory, "It lies below a mount, or did so")
+    verb->add_option("directory", options->directory, "Existing or deleted path on a Cairn mount")
         ->capture_default_str();
   }
-  list.add_flag("-r,--recursive", options->recursive, "Also from all directories below it");
-  list.add_flag("--json", options->json, "A line of JSON for each entry");
-  AddTextOption(empty, "--older", options->older, "Only what was removed so long ago: 12h, 3d")
+  list.add_flag("-r,--recursive", options->recursive, "Include subdirectories");
+  list.add_flag("--json", options->json, "Print one line of JSON per entry");
+  AddTextOption(empty, "--older", options->older,
+                "Only entries removed at least this long ago: 12h, 3d")
       ->type_name("TIME");
-  set.add_option("directory", options->directory, "A directory below a mount")->required();
-  set.add_option("--keep", options->keep, "12h, 7d, off, or inherit")
+  set.add_option("directory", options->directory, "Directory on a Cairn mount")->required();
+  set.add_option("--keep", options->keep, "Retention: 12h, 7d, off or inherit")
       ->required()
       ->type_name("TIME");
-  empty.footer("It includes all subdirectories. Check with 'cairn trash ls -r' first.");
-  set.footer(
-      "It holds for later removals, also in all directories below that have no own setting.");
+  empty.footer("Subdirectories are included. Check with 'cairn trash ls -r' first.");
+  set.footer("Applies to future deletions, including in subdirectories without their own setting.");
   for (CLI::App* verb : {&list, &set, &show})
     verb->add_option("more", options->more_paths, "Additional paths");
   for (CLI::App* verb : {&empty, &set, &show})
-    verb->add_flag("--json", options->json, "Answer in JSON");
+    verb->add_flag("--json", options->json, "Print JSON");
 }
 
 }  // namespace cairn

@@ -51,7 +51,8 @@ class UndoChooser {
       top = FindTop();
       if (top == nullptr) return UndoChoice();
       if (!top->may_restore()) {
-        return Fail(ErrorCode::kPermission, "only root, its owner and its remover may restore it");
+        return Fail(ErrorCode::kPermission,
+                    "only root, its owner or the user who removed it may restore it");
       }
       if (criteria_.entry == 0 && (IsPlaceholder(*top) || FollowsPartialRestore(*top)))
         return UndoChoice{{}, deletions_};
@@ -202,7 +203,7 @@ class UndoChooser {
       if (found != deletions_.end()) choice.chosen.push_back(*found);
     }
     if (choice.chosen.empty())
-      return Fail(ErrorCode::kNotFound, "the trash has no deletion {} there",
+      return Fail(ErrorCode::kNotFound, "the trash has no deletion {} for this path",
                   Printable(criteria_.deletions.front()));
     AddJournalsOfLoop(choice);
     return choice;

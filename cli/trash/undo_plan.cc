@@ -17,19 +17,18 @@ namespace cairn {
 namespace {
 
 constexpr size_t kMaxDeletionsInFilter = 1024;
-constexpr char kNameIsTaken[] = "the name is taken: restore to another place with --to PATH";
-constexpr char kTargetIsTaken[] =
-    "the target's name is taken: give --to a path that does not exist yet";
+constexpr char kNameIsTaken[] = "the path already exists: restore elsewhere with --to PATH";
+constexpr char kTargetIsTaken[] = "the target already exists: specify a new path with --to";
 constexpr char kDirectoryDiffers[] =
-    "a directory with another owner or a wider mode, group or ACL has the name: change that, or "
-    "use --to PATH";
+    "a directory exists there with another owner or a more permissive mode, group or ACL: change "
+    "its permissions, or use --to PATH";
 constexpr char kMeetsForeignJournal[] =
-    "a database could meet a journal that is not its own: use --to with an unrelated name, and "
-    "put them together only if you know that they match";
+    "a database could be paired with the wrong journal: use --to with an unrelated name, and "
+    "combine them only if you know that they match";
 constexpr char kDatabaseIsWritten[] =
     "a program is still writing this database: stop it, and repeat the command";
 constexpr char kIsOfEarlierDirectory[] =
-    "it was in an earlier directory of this path: repeat the command to add it";
+    "it was in an earlier directory at this path: repeat the command to restore it";
 
 // A directory that was created again must not expose the files of the removed one.
 bool MayMergeInto(const struct stat& existing, const v1::TrashItem& item, const TrashTree& tree) {
@@ -67,9 +66,9 @@ std::string DescribeGap(const v1::TrashGap& gap) {
       (gap.has_path() ? " below it" : " of this deletion, here or elsewhere,");
   switch (gap.cause()) {
     case v1::TrashGap::TRASH_OFF:
-      return names + " did not reach the trash, because the trash was off";
+      return names + " could not be kept, because the trash was off";
     case v1::TrashGap::RESTORED_ELSEWHERE:
-      return names + " went to another place in an earlier restore with --to";
+      return names + " went to another path in an earlier restore with --to";
     case v1::TrashGap::UNLISTED:
       return names + " cannot be restored until you can list it";
     default:
@@ -177,11 +176,12 @@ class UndoPlanner {
     if (existing.st_mode != item.mode() || existing.st_uid != item.uid() ||
         existing.st_gid != item.gid() || tree_.acl_of_target(item.path()) != item.access_acl()) {
       plan_.notes[item.path()] = fmt::format(
-          "it keeps its present permissions and ACLs; the removed directory had mode {:o} and "
+          "it keeps its current permissions and ACLs; the removed directory had mode {:o} and "
           "owner {}:{}",
           item.mode() & ALLPERMS, item.uid(), item.gid());
     } else if (tree_.is_in_place && !item.is_restored() && !item.is_in_removed_directory()) {
-      plan_.notes[item.path()] = "it was created again, so the restored files join any new ones";
+      plan_.notes[item.path()] =
+          "it was created again, so the restored files are merged with any new ones";
     }
   }
 
@@ -205,7 +205,7 @@ class UndoPlanner {
     if (const std::optional<struct stat> existing = tree_.FindAtTarget(item))
       return PlaceAtTakenName(*existing, item);
     if (!item.may_restore()) {
-      return LeaveOut(item, "only root, its owner and its remover may restore it");
+      return LeaveOut(item, "only root, its owner or the user who removed it may restore it");
     }
     if (tree_.is_in_place && !tree_.IsNamed(item) && !restored_.contains(item.directory()) &&
         !tree_.HasTargetDirectory(ParentInTrashTree(item.path()))) {
@@ -262,11 +262,11 @@ class UndoPlanner {
     }
     if (item.had_trash_off()) {
       plan_.missing[item.path()] =
-          "the trash was off in it, so any files that it had were not kept";
+          "the trash was off for this directory, so its files were not kept";
     }
     if (item.has_lost_writes()) {
       plan_.missing[item.path()] =
-          "it comes back incomplete: it was removed before its last writes could be stored";
+          "the restored file is incomplete: it was removed before its last writes could be stored";
       if (MayBeDatabase(item)) plan_.missing[item.path()] += ", or its journal has left the trash";
     }
     if (const uint64_t gone = CountVanished(item); gone > 0) {
@@ -343,9 +343,10 @@ class UndoPlanner {
         if (S_ISDIR(item->mode()) || placed == placed_.end() || own.contains(placed->second.item) ||
             placed->second.item->inode() == item->inode())
           continue;
-        plan_.missing.try_emplace(item->path(),
-                                  "several of the deletions have this path, and only one version "
-                                  "fits: restore each other one with --id ID --to PATH");
+        plan_.missing.try_emplace(
+            item->path(),
+            "several of the deletions contain this path, and only one version can be restored "
+            "there: restore the others with --id ID --to PATH");
       }
     }
   }
@@ -361,13 +362,14 @@ class UndoPlanner {
       if (item.is_restored() && deletions.contains(item.deletion().id()) && !plan_.steps.empty() &&
           (item.path().empty() || !item.is_in_removed_directory()) &&
           !tree_.HasTargetDirectory(item.path())) {
-        plan_.missing[item.path()] = "it gets only what an earlier restore has left in the trash";
+        plan_.missing[item.path()] =
+            "only the entries that an earlier restore left in the trash are restored";
       }
     }
     if (criteria_.since_ms && tree_.is_live_directory) {
       plan_.notes.try_emplace("",
-                              "--since does not know of deletions of which the trash has nothing, "
-                              "because it was off, or they have expired or were emptied");
+                              "--since cannot detect deletions that have expired, were purged, or "
+                              "happened while the trash was off");
     }
     const bool is_whole = tree_.is_in_place && tree_.named_depth == 0;
     for (const v1::TrashGap& gap : tree_.gaps) {
@@ -458,9 +460,9 @@ class UndoPlanner {
     const bool merges_removed = step.request.is_merge() && first.is_in_removed_directory();
     if (unwanted.empty() && !merges_removed) return OkStatus();
     return Status::Error(ErrorCode::kNotSupported,
-                         "{} {} needs cluster version 4 and a mount of 0.4: name the files to "
-                         "restore, or finish the upgrade",
-                         merges_removed ? "restoring" : "leaving out",
+                         "{} {} needs cluster version 4 and a mount of release 0.4: specify the "
+                         "files to restore, or finish the upgrade",
+                         merges_removed ? "restoring" : "excluding",
                          Printable(merges_removed ? first.path() : unwanted.front()->path()));
   }
 

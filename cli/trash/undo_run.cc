@@ -19,18 +19,18 @@ namespace {
 
 constexpr size_t kMaxNoteLines = 20;
 constexpr char kIsBeingWritten[] =
-    "a program or its mount is still writing it: restore it when it is closed and stored";
+    "a program or its mount is still writing it: restore it after it is closed and flushed";
 
 Status ExplainTrashRefusal(const Status& refusal, const v1::RestoreTrashRequest& request) {
   const std::string target = Printable(request.shown_target());
   if (refusal.code() == ErrorCode::kExists) {
-    return Status::Error(refusal.code(), "{} exists: restore to another place with --to PATH",
-                         target);
+    return Status::Error(refusal.code(), "{} exists: restore elsewhere with --to PATH", target);
   }
   if (refusal.code() == ErrorCode::kNoData) {
-    return Status::Error(ErrorCode::kNotFound,
-                         "the directory of {} was removed too: restore that, or use --to PATH",
-                         target);
+    return Status::Error(
+        ErrorCode::kNotFound,
+        "the parent directory of {} was removed too: restore that directory, or use --to PATH",
+        target);
   }
   return Status::Error(refusal.code(), "{}: {}", Printable(request.shown_source()),
                        refusal.message());
@@ -106,7 +106,7 @@ Status UndoRun::Run(const UndoScope& scope, const UndoPlan& plan, bool is_last_p
                            ran.message());
     }
     if (ran.code() == ErrorCode::kQuotaExceeded && step.items.size() > 1) {
-      ran = Status::Error(ran.code(), "{}. To restore only some entries of {}, name them",
+      ran = Status::Error(ran.code(), "{}. To restore only some entries of {}, specify their paths",
                           ran.message(), QuotedPath(source));
     }
     if (first_failure_.ok()) first_failure_ = ran;
@@ -188,7 +188,7 @@ void UndoRun::CheckResult(const UndoScope& scope, const UndoStep& step,
   const uint64_t expected = CountInodes(step, existing);
   if (job.done_inodes() >= expected || !scope.knows_inodes()) return;
   missing_[scope.SourceOf(step.path)] = fmt::format(
-      "{} below it did not come back: their names were taken meanwhile, or they left the trash",
+      "{} below it could not be restored: their paths now exist, or they left the trash",
       CountText(expected - job.done_inodes(), "entry", "entries"));
 }
 

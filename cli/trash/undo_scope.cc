@@ -70,7 +70,7 @@ Result<std::unique_ptr<UndoScope>> UndoScope::Fetch(const std::string& path,
   }
   if (path.find("**") != std::string::npos) {
     return Fail(ErrorCode::kInvalidArgument,
-                "'**' is not supported: give a pattern for each depth");
+                "'**' is not supported: specify a pattern for each depth");
   }
   const size_t slash = path.rfind('/', wildcard);
   const size_t begin = slash == std::string::npos ? 0 : slash + 1;

@@ -56,7 +56,7 @@ class FsckTest : public FleetTest {
 
 TEST_F(FsckTest, ACleanClusterIsZeroAndNothingFound) {
   EXPECT_EQ(Ask({"fsck"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "7 stored chunks looked at: all is well\n");
+  EXPECT_EQ(out_.str(), "7 stored chunks checked: no problems found\n");
   EXPECT_FALSE(repair_);
 }
 
@@ -64,7 +64,7 @@ TEST_F(FsckTest, GoesThroughAllPages) {
   pages_ = 3;
   EXPECT_EQ(Ask({"fsck"}), 0) << err_.str();
   EXPECT_THAT(asked_, ElementsAre(0, 100, 200));
-  EXPECT_THAT(out_.str(), HasSubstr("21 stored chunks looked at: all is well\n"));
+  EXPECT_THAT(out_.str(), HasSubstr("21 stored chunks checked: no problems found\n"));
 }
 
 TEST_F(FsckTest, WhatIsWrongIsATableAndSeven) {
@@ -75,8 +75,8 @@ TEST_F(FsckTest, WhatIsWrongIsATableAndSeven) {
   EXPECT_THAT(out_.str(), HasSubstr("CODE     CHUNK  SERVER  GROUP  BYTES    DONE  PATH\n"
                                     "ORPHAN   5/3    2       11     8.0 KiB  -     -\n"
                                     "MISSING  150/3  2       11     -        -     /a/b\n"
-                                    "14 stored chunks looked at: 1 MISSING, 1 ORPHAN (8.0 KiB)\n"
-                                    "--repair sets ORPHAN chunks aside"));
+                                    "14 stored chunks checked: 1 MISSING, 1 ORPHAN (8.0 KiB)\n"
+                                    "use --repair to set aside ORPHAN chunks"));
 }
 
 TEST_F(FsckTest, WithRepairWhatIsSetAsideIsWrongNoMore) {
@@ -100,10 +100,10 @@ TEST_F(FsckTest, SilentServersAreNamedOnceAndSeven) {
   silent_ = {3, 9};
   pages_ = 2;
   EXPECT_EQ(Ask({"fsck"}), 7);
-  EXPECT_THAT(out_.str(), HasSubstr("chunkserver 3 did not answer: what it stores was not looked "
-                                    "at\nchunkserver 9 did not answer: what it stores was not "
-                                    "looked at\n14 stored chunks looked at: no fault among "
-                                    "these\n"));
+  EXPECT_THAT(out_.str(), HasSubstr("chunkserver 3 did not respond: its chunks were not "
+                                    "checked\nchunkserver 9 did not respond: its chunks were not "
+                                    "checked\n14 stored chunks checked: no errors in "
+                                    "these chunks\n"));
 }
 
 TEST_F(FsckTest, JsonIsOneDocument) {
@@ -173,7 +173,7 @@ class FsckRangesTest : public FsckTest {
 
 TEST_F(FsckRangesTest, FourRangesGoSideBySideAndEachInodeIsCheckedOnce) {
   EXPECT_EQ(Ask({"fsck"}), 7) << err_.str();
-  EXPECT_THAT(out_.str(), HasSubstr("100000 stored chunks looked at: 3 ORPHAN\n"));
+  EXPECT_THAT(out_.str(), HasSubstr("100000 stored chunks checked: 3 ORPHAN\n"));
   EXPECT_THAT(out_.str(), testing::ContainsRegex("30000/0.*60000/0.*90000/0"));
   const absl::MutexLock lock(&mu_);
   ASSERT_GE(asked_.size(), 5u);

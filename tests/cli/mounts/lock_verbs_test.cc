@@ -53,7 +53,7 @@ TEST_F(LockVerbsTest, BreakAsksWhoseIfSeveralMountsHaveSome) {
   EXPECT_EQ(asked_.inode(), 7u);
   Add(4, "two");
   EXPECT_EQ(Ask({"lock", "break", "--inode", "7"}), 6);
-  EXPECT_THAT(err_.str(), HasSubstr("2 mounts have locks there"));
+  EXPECT_THAT(err_.str(), HasSubstr("2 mounts hold locks on this file"));
   EXPECT_EQ(Ask({"lock", "break", "--inode", "7", "--session", "4"}), 0);
   EXPECT_EQ(asked_.session(), 4u);
   EXPECT_EQ(Ask({"lock", "break", "--inode", "7", "--session", "4", "--owner", "1f"}), 0);

@@ -45,7 +45,7 @@ TEST_F(SessionVerbsTest, EvictNamesTheMountItShutsOut) {
   };
   EXPECT_EQ(Ask({"session", "evict", "5"}), 0) << err_.str();
   EXPECT_EQ(evicted, 5u);
-  EXPECT_THAT(out_.str(), HasSubstr("session 5 is shut out"));
+  EXPECT_THAT(out_.str(), HasSubstr("session 5 is evicted"));
   EXPECT_EQ(Ask({"session", "evict", "6"}), 3);
   EXPECT_THAT(err_.str(), HasSubstr("no session 6"));
   EXPECT_EQ(Ask({"session", "evict"}), 2);

@@ -31,7 +31,7 @@ TEST(RepairTextTest, ARepairIsUnderWayFromItsStartToItsEnd) {
 }
 
 TEST(RepairTextTest, TimeLeftIsRoundedUp) {
-  EXPECT_EQ(TimeLeft(0), "time left not known");
+  EXPECT_EQ(TimeLeft(0), "time left unknown");
   EXPECT_EQ(TimeLeft(1), "about 1 s");
   EXPECT_EQ(TimeLeft(90), "about 90 s");
   EXPECT_EQ(TimeLeft(121), "about 3 min");
@@ -62,14 +62,14 @@ TEST(RepairTextTest, TheBarCountsGroupsWhileTheirBytesAreNotKnown) {
 
 TEST(RepairTextTest, TheParagraphHasWhatAnOperatorAsks) {
   const std::string text = RepairParagraph(Half());
-  EXPECT_THAT(text, HasSubstr("of what chunkserver 2 kept\n"));
+  EXPECT_THAT(text, HasSubstr("of the data on chunkserver 2\n"));
   EXPECT_THAT(text, HasSubstr("[##########----------] 50 %, 2.0 GiB left, 16.0 MiB/s, about 3 min, "
                               "128 of 256 groups left\n"));
   EXPECT_THAT(text, HasSubstr("lost if one more fails: 1.5 GiB\n"));
   v1::RepairRecord repair = Half();
   repair.add_servers(5);
   repair.set_reduced_bytes(uint64_t{2} << 30);
-  EXPECT_THAT(RepairParagraph(repair), HasSubstr("of what chunkservers 2, 5 kept\n"));
+  EXPECT_THAT(RepairParagraph(repair), HasSubstr("of the data on chunkservers 2, 5\n"));
   EXPECT_THAT(RepairParagraph(repair), HasSubstr("1.5 GiB; short of copies: 2.0 GiB\n"));
 }
 

@@ -74,17 +74,16 @@ TEST_F(RepairVerbsTest, LsShowsTwentyGroupsAndAllWhenAsked) {
 TEST_F(RepairVerbsTest, LsTellsTheLastRepairAndThatThereWasNone) {
   EXPECT_EQ(Ask({"repair", "ls"}), 0);
   EXPECT_EQ(out_.str(),
-            "no repair is under way, and there was none; it takes a few seconds to notice a server "
-            "that has failed\n");
+            "no repair is in progress, and none has run; detecting a failed server "
+            "takes a few seconds\n");
   group_.Change(kLeader, [&](FakeMember& member) {
     SetUnderWay(*member.repair.mutable_repair());
     member.repair.mutable_repair()->mutable_ended()->set_seconds(1000000300);
     member.repair.mutable_repair()->set_done_bytes(3 << 20);
   });
   EXPECT_EQ(Ask({"repair", "ls"}), 0);
-  EXPECT_THAT(out_.str(), StartsWith("no repair is under way; the last: 2001-09-"));
-  EXPECT_THAT(out_.str(),
-              HasSubstr(", 40 groups, 3.0 MiB compared, and copied where it differed\n"));
+  EXPECT_THAT(out_.str(), StartsWith("no repair is in progress; last repair: 2001-09-"));
+  EXPECT_THAT(out_.str(), HasSubstr(", 40 groups, 3.0 MiB compared, differences copied\n"));
   group_.Change(kLeader,
                 [](FakeMember& member) { member.repair.mutable_repair()->set_copied_bytes(0); });
   EXPECT_EQ(Ask({"repair", "ls"}), 0);
@@ -99,7 +98,7 @@ TEST_F(RepairVerbsTest, LsWithoutALeaderTellsTheRecordWithinTwoSeconds) {
   EXPECT_EQ(Ask({"repair", "ls"}), 0) << err_.str();
   EXPECT_FALSE(limit.Passed());
   EXPECT_THAT(out_.str(), HasSubstr("30 of 40 groups left"));
-  EXPECT_THAT(out_.str(), HasSubstr("not known without a leader"));
+  EXPECT_THAT(out_.str(), HasSubstr("cannot be listed without a leader"));
 }
 
 TEST_F(RepairVerbsTest, StatusTellsARepairOnlyWhileItIsUnderWay) {
@@ -114,13 +113,14 @@ TEST_F(RepairVerbsTest, StatusTellsARepairOnlyWhileItIsUnderWay) {
 
 TEST_F(RepairVerbsTest, ThrottleShowsTheRateThatIsSet) {
   EXPECT_EQ(Ask({"repair", "throttle"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(),
-            "while clients use a server it copies at most at the rate that they leave\n");
+  EXPECT_EQ(
+      out_.str(),
+      "repair rate limit per server under client load: the bandwidth that clients leave unused\n");
   group_.Change(kLeader, [](FakeMember& member) {
     member.repair.mutable_settings()->set_copy_bytes_per_second(50 << 20);
   });
   EXPECT_EQ(Ask({"repair", "throttle"}), 0);
-  EXPECT_EQ(out_.str(), "while clients use a server it copies at most 50.0 MiB/s\n");
+  EXPECT_EQ(out_.str(), "repair rate limit per server under client load: 50.0 MiB/s\n");
   EXPECT_EQ(Ask({"repair", "throttle", "--json"}), 0);
   EXPECT_EQ(out_.str(), "{\"copy_bytes_per_second\":\"52428800\",\"scrub_seconds\":\"0\"}\n");
 }
@@ -135,7 +135,7 @@ TEST_F(RepairVerbsTest, ThrottleSetsTheRateAndKeepsOtherSettings) {
     return OkStatus();
   };
   EXPECT_EQ(Ask({"repair", "throttle", "1G"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "while clients use a server it copies at most 1.0 GiB/s\n");
+  EXPECT_EQ(out_.str(), "repair rate limit per server under client load: 1.0 GiB/s\n");
   EXPECT_EQ(asked.settings().copy_bytes_per_second(), 1u << 30);
   EXPECT_THAT(asked.settings().SerializeAsString(), testing::EndsWith("\xF8\x06\x07"));
   EXPECT_EQ(Ask({"repair", "throttle", "default"}), 0);
@@ -198,9 +198,9 @@ TEST_F(RepairVerbsTest, NowSkipsTheGraceOfOneServerOrOfAll) {
                                  : OkStatus();
   };
   EXPECT_EQ(Ask({"repair", "now"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "nobody waits any longer for servers that are down\n");
+  EXPECT_EQ(out_.str(), "skipping the grace period for servers that are down\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "3"}), 0);
-  EXPECT_EQ(out_.str(), "nobody waits any longer for server 3 while it is down\n");
+  EXPECT_EQ(out_.str(), "skipping the grace period for server 3 while it is down\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "3", "--json"}), 0);
   EXPECT_EQ(out_.str(), "{\"server\":3}\n");
   EXPECT_EQ(Ask({"repair", "now", "--server", "9"}), 3);

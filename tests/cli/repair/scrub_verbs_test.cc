@@ -65,7 +65,7 @@ TEST_F(ScrubVerbsTest, StartOrdersAndWaitsUntilAllAreDone) {
   };
   EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 0) << err_.str();
   EXPECT_EQ(looks, 3);
-  EXPECT_THAT(out_.str(), HasSubstr("server 1: 100 %; server 4: 100 %, 3 found, 3 mended\n"));
+  EXPECT_THAT(out_.str(), HasSubstr("server 1: 100 %; server 4: 100 %, 3 found, 3 repaired\n"));
 }
 
 TEST_F(ScrubVerbsTest, StartSaysByItsExitCodeThatSomethingIsLost) {
@@ -76,7 +76,7 @@ TEST_F(ScrubVerbsTest, StartSaysByItsExitCodeThatSomethingIsLost) {
   };
   EXPECT_EQ(Ask({"scrub", "start", "--server", "4", "--wait"}), 7);
   EXPECT_THAT(out_.str(), testing::EndsWith("read 1000 B on 1 server: 1 stored chunk is still "
-                                            "damaged; 'cairn fsck' lists the files\n"));
+                                            "corrupt; 'cairn fsck' lists the files\n"));
 }
 
 TEST_F(ScrubVerbsTest, StartEndsWithAVerdictAlthoughTheNextPassHasBegun) {
@@ -88,7 +88,7 @@ TEST_F(ScrubVerbsTest, StartEndsWithAVerdictAlthoughTheNextPassHasBegun) {
     return Orders({{1, 1}, {4, 1}});
   };
   EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "read 2.0 KiB on 2 servers: all is well\n");
+  EXPECT_EQ(out_.str(), "read 2.0 KiB on 2 servers: no problems found\n");
 }
 
 TEST_F(ScrubVerbsTest, StartDoesNotTakeAServerThatIsNotUpForDone) {
@@ -98,7 +98,7 @@ TEST_F(ScrubVerbsTest, StartDoesNotTakeAServerThatIsNotUpForDone) {
     return Orders({{1, 1}, {4, 1}});
   };
   EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 7);
-  EXPECT_THAT(out_.str(), HasSubstr("server 4: not up, it reads all when it is back"));
+  EXPECT_THAT(out_.str(), HasSubstr("server 4: offline, will be scrubbed when it returns"));
   EXPECT_THAT(out_.str(), testing::EndsWith("read 1000 B on 1 server: 1 server is not up\n"));
   EXPECT_EQ(Ask({"scrub", "start", "--wait", "--json"}), 7);
   EXPECT_EQ(out_.str(),
@@ -128,7 +128,7 @@ TEST_F(ScrubVerbsTest, StartIsPartialWithAnOldLeader) {
 TEST_F(ScrubVerbsTest, StartGivesUpWaitingAtItsTimeout) {
   group_.on_start_scrub = [&](const v1::StartScrubRequest&) { return Orders({{4, 1}}); };
   EXPECT_EQ(Ask({"scrub", "start", "--wait", "--timeout", "1"}), 5);
-  EXPECT_THAT(err_.str(), HasSubstr("server 4: waits; the scrub goes on"));
+  EXPECT_THAT(err_.str(), HasSubstr("server 4: waits; the scrub continues"));
 }
 
 TEST_F(ScrubVerbsTest, SetKeepsWhatElseIsSet) {
