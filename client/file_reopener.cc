@@ -33,10 +33,11 @@ bool IsFinalRefusal(ErrorCode code) {
 }
 
 Status CheckSameFile(FileHandle& lost, BootTime heard, FileHandle& reopened) {
-  if (!reopened.file().IsSameFileAs(lost.file())) return CannotReturn("its inode is another file");
+  if (!reopened.file().IsSameFileAs(lost.file()))
+    return CannotReturn("its inode number now belongs to another file");
   const bool may_overwrite = MayWrite(lost) && (lost.flags & O_APPEND) == 0;
   if (may_overwrite && reopened.file().IsWrittenSince(lost.file(), heard)) {
-    return CannotReturn("it could overwrite what others have written meanwhile");
+    return CannotReturn("it could overwrite newer writes from other mounts");
   }
   return OkStatus();
 }
@@ -150,24 +151,25 @@ Status FileReopener::CheckNothingLost(const OpenFilePtr& file) const {
 
 Status FileReopener::CheckMayReturn(const Descriptor& descriptor) const {
   FileHandle& handle = FileHandle::Of(descriptor.newest);
-  if (stopped_) return CannotReturn("the mount has ended");
+  if (stopped_) return CannotReturn("the mount has shut down");
   const History history = HistoryOf(descriptor.first_session, handle.inode);
-  if (history.was_evicted) return CannotReturn("the mount was shut out while it was answering");
-  if (history.had_lock_of_file) return CannotReturn("a lock of the file was lost");
+  if (history.was_evicted)
+    return CannotReturn("the mount was evicted while it was still responsive");
+  if (history.had_lock_of_file) return CannotReturn("a lock on the file was lost");
   // A loss is recorded before its file becomes clean, so this order misses none.
   if (!handle.writer().IsClean() || handle.HasLostWrites()) {
     return CannotReturn("writes to the file were lost");
   }
   if (MayWrite(handle) && history.had_any_lock) {
-    return CannotReturn("a lock was lost that may have guarded the file");
+    return CannotReturn("a lock that may have protected the file was lost");
   }
   Delegation& delegation = mount_.metadata.delegation();
   for (const SessionId session : history.sessions) {
     if (delegation.HasLostChangesOf(session, handle.inode)) {
-      return CannotReturn("changes of the file were lost");
+      return CannotReturn("changes to the file were lost");
     }
     if (MayWrite(handle) && delegation.HasLostChanges(session)) {
-      return CannotReturn("changes were lost that its writes may rely on");
+      return CannotReturn("changes that its writes may depend on were lost");
     }
   }
   return OkStatus();
@@ -191,7 +193,7 @@ Result<std::vector<FileReopener::Attempt>> FileReopener::BeginAttempts(InodeId i
   absl::MutexLock lock(&mu_);
   const auto alone = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !reopening_.contains(inode); };
   if (!AwaitUntil(mu_, alone, deadline)) {
-    return Fail(ErrorCode::kDeadlineExceeded, "inode {} is not open again yet", inode);
+    return Fail(ErrorCode::kDeadlineExceeded, "timed out reopening inode {}", inode);
   }
   const SessionId current = mount_.session.Current();
   std::vector<Attempt> attempts;
@@ -256,7 +258,7 @@ void FileReopener::EndAttempts(InodeId inode, const std::vector<Attempt>& attemp
     reopening_.erase(inode);
   }
   if (!refusal.ok()) {
-    LOG_WARN("open file answers EIO until it is closed path=\"{}\" inode={} cause=\"{}\"",
+    LOG_WARN("open file returns EIO until it is closed path=\"{}\" inode={} cause=\"{}\"",
              Printable(mount_.session.names().PathOf(inode)), inode, refusal.message());
   }
 }

@@ -11,7 +11,8 @@ namespace {
 constexpr uint64_t kSessionLapse = 1;  // This is the only lapse that `inherited_` hears of.
 
 Status StalePageError() {
-  return {ErrorCode::kIoError, "a mapped page arrived after another mount had written to the file"};
+  return {ErrorCode::kIoError,
+          "a memory-mapped page was written back after another mount had written to the file"};
 }
 
 }  // namespace
@@ -107,7 +108,8 @@ Status FileState::WithWritebackLease(const std::function<Status()>& write, ByteR
     if (!is_stale) {
       RETURN_IF_ERROR(writer_.AcquireLease(/*for_writeback=*/true));
     } else if (!lapses().AwaitEnd(lapse, Deadline::After(context_.write.timeout))) {
-      return {ErrorCode::kDeadlineExceeded, "no metaserver renews the leases"};
+      return {ErrorCode::kDeadlineExceeded,
+              "timed out waiting for a metaserver to renew the leases"};
     }
   }
 }
@@ -130,7 +132,7 @@ Status FileState::CheckPages(uint64_t begin, uint64_t end) const {
   if (!stale_.IsStale(lapse, {begin, end})) return OkStatus();
   // The write may be known before the listener's next reply tells whether the leader is the same.
   if (!lapses().AwaitEnd(lapse, Deadline::After(Duration::zero())) || lapses().Latest() != lapse) {
-    return {ErrorCode::kWouldBlock, "the leases have lapsed"};
+    return {ErrorCode::kWouldBlock, "the leases have expired"};
   }
   return StalePageError();
 }

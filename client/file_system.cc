@@ -236,7 +236,8 @@ class Mount final : public MountedFileSystem {
   }
   Status Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
                std::span<const std::byte> data, int flags) override {
-    if (file->session == kUnleased) return Status(ErrorCode::kReadOnly, "it is open for reading");
+    if (file->session == kUnleased)
+      return Status(ErrorCode::kReadOnly, "the file is open read-only");
     Status written = reopener_.Run(file, [&](FileHandle& handle) {
       if (flags == kOfPage)
         cached_holes_.BeforePageWrite(handle.file(), {offset, offset + data.size()});
@@ -386,7 +387,8 @@ class Mount final : public MountedFileSystem {
   }
   Result<std::string> Transact(const Identity& who, const TransactionOrigin& origin,
                                std::string_view request) override {
-    if (MayLag()) return Fail(ErrorCode::kReadOnly, "a mount that lags runs no transactions");
+    if (MayLag())
+      return Fail(ErrorCode::kReadOnly, "transactions require a mount with consistency=strong");
     return transactions_.Run(ForClusterVersion(who), origin, request,
                              [&] { return internal::StatusOf(parts_.Admit(who)); });
   }
@@ -720,7 +722,8 @@ Result<Mount::Opened> Mount::Open(const Identity& who, InodeId inode, int flags)
   const auto leased = [&] { return Added(who, file_operations_.Open(who, inode, flags)); };
   if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0) return leased();
   // After this error the kernel looks the whole path up again.
-  if (peeked_.ForgetIfThawed(inode)) return Fail(ErrorCode::kStaleHandle, "its tree has thawed");
+  if (peeked_.ForgetIfThawed(inode))
+    return Fail(ErrorCode::kStaleHandle, "the directory tree has been thawed");
   return Either(inode, [&] { return unleased_opens_.Open(who, inode, flags); }, leased);
 }
 
@@ -792,7 +795,8 @@ void Mount::CloseUnusedFiles() {
 void Mount::EndSession() {
   unleased_pool_.Stop();
   reopener_.Stop();
-  const Status dropped(ErrorCode::kIoError, "the mount ended before the servers took the writes");
+  const Status dropped(ErrorCode::kIoError,
+                       "the mount shut down before the servers acknowledged the writes");
   for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) {
     if (file->NeedsSync()) file->OnBufferDropped(v1::MountLoss::CAUSE_UNMOUNTED, dropped);
   }
@@ -830,7 +834,7 @@ Mount::~Mount() {
 Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions options,
                                                                     ActivitySource activity) {
   if (options.metaservers.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, "no metaserver is named");
+    return Fail(ErrorCode::kInvalidArgument, "no metaserver specified");
   }
   if (!options.client_id.empty()) LOG_INFO("mounting client_id={}", options.client_id);
   if (client::Lags(options)) options.read_only = true;

@@ -448,12 +448,12 @@ class MountedFileSystem {
   virtual void CallFiles(const Identity& /*who*/, const CallOrigin& /*origin*/, uint32_t /*method*/,
                          std::string_view /*request*/,
                          const std::function<void(Result<std::string>)>& done) {
-    done(Fail(ErrorCode::kUnimplemented, "this file system makes no calls"));
+    done(Fail(ErrorCode::kUnimplemented, "this file system does not support commands"));
   }
   // Runs a serialized v1::TransactRequest, as client/metadata/transactions.h says.
   virtual Result<std::string> Transact(const Identity& /*who*/, const TransactionOrigin& /*origin*/,
                                        std::string_view /*request*/) {
-    return Fail(ErrorCode::kUnimplemented, "this file system runs no transactions");
+    return Fail(ErrorCode::kUnimplemented, "this file system does not support transactions");
   }
   // Ends the locks that the owner's transactions have taken. It does not wait.
   virtual void EndTransactions(uint64_t /*owner*/) {}

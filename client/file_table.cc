@@ -30,7 +30,7 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
   const auto closed = closed_.find(inode);
   if (closed != closed_.end() && closed->second.session == session &&
       closed->second.state.attributes.version() > entry.attributes().version()) {
-    return Fail(ErrorCode::kBusy, "inode {} has changed since that answer", inode);
+    return Fail(ErrorCode::kBusy, "inode {} has changed since the metaserver replied", inode);
   }
   FileStatePtr file = FindLocked(inode);
   // The state from a lost session stays with its handles, where it returns EIO.
@@ -43,7 +43,7 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
   if (is_new) file = std::make_shared<FileState>(context_, inode, session);
   file->writer().Learn(entry);
   if (file->writer().chunk_size() == 0) {
-    return Fail(ErrorCode::kCorruption, "inode {} came without a usable file map", inode);
+    return Fail(ErrorCode::kCorruption, "the reply for inode {} has no valid file map", inode);
   }
   MakeActive(inode);
   if (is_new) {

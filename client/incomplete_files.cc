@@ -50,8 +50,8 @@ void IncompleteFiles::LearnOwnChange(const v1::EntryResponse& entry) {
 // A mount that may not speak for root proves that it wrote the file, or speaks for its owner.
 Status IncompleteFiles::StoreMark(const LossLog::PendingMark& pending, Deadline deadline) {
   if (mount_.session.cluster_version() < kSharedHostsClusterVersion)
-    return {ErrorCode::kNotSupported, "marks need cluster version 4"};
-  if (deadline.Passed()) return {ErrorCode::kDeadlineExceeded, "not all losses are recorded yet"};
+    return {ErrorCode::kNotSupported, "marking files as incomplete requires cluster version 4"};
+  if (deadline.Passed()) return {ErrorCode::kDeadlineExceeded, "timed out recording lost writes"};
   MetadataClient metadata = mount_.metadata.WithTimeout(deadline.Left());
   v1::SetAttributesRequest request;
   request.set_inode(pending.file.value);
@@ -77,7 +77,7 @@ Status IncompleteFiles::StoreMarks(Deadline deadline, const FileFilter& filter) 
     if (stored.ok()) stored = mount_.metadata.delegation().Flush(deadline);
     if (MayRetryUnchanged(stored.code()) || stored.code() == ErrorCode::kCancelled) return stored;
     if (!stored.ok())
-      LOG_INFO("file not marked as incomplete inode={} cause=\"{}\"", pending.file, stored);
+      LOG_INFO("could not mark file as incomplete inode={} cause=\"{}\"", pending.file, stored);
     losses.OnMarkAnswered(pending, stored.ok());
   }
   return OkStatus();

@@ -43,7 +43,9 @@ class InodePin final : public PinnedInode {
 
  private:
   InodeId id() const { return InodeId(entry_.attributes.st_ino); }
-  Status Stale() const { return Status::Error(ErrorCode::kStaleHandle, "inode {} is gone", id()); }
+  Status Stale() const {
+    return Status::Error(ErrorCode::kStaleHandle, "inode {} no longer exists", id());
+  }
   Status Hold(const PinSource& source);
   Status CopyXattrs(MountedFileSystem& files, const Identity& who);
   Status CheckRemoved() const;
@@ -106,7 +108,8 @@ Result<std::string> InodePin::GetXattr(const Identity& who, std::string_view nam
   if (!has_xattr_names_) return Fail(Stale());
   RETURN_IF_ERROR(CheckXattr(permissions_, ToCaller(who), name, XattrUse::kRead));
   const auto found = xattrs_.find(name);
-  if (found == xattrs_.end()) return Fail(ErrorCode::kNoData, "{} of inode {}", name, id());
+  if (found == xattrs_.end())
+    return Fail(ErrorCode::kNoData, "attribute {} of inode {}", name, id());
   const std::optional<std::string>& value = found->second;
   if (!value) return Fail(Stale());
   return *value;
@@ -152,8 +155,8 @@ Status InodePin::ChangeXattr(const Identity& who, std::string_view name, int fla
   RETURN_IF_ERROR(CheckXattr(permissions_, ToCaller(who), name, XattrUse::kWrite));
   const bool exists = xattrs_.contains(name);
   if (IsAclName(name) || (flags & (exists ? XATTR_CREATE : XATTR_REPLACE)) == 0) return OkStatus();
-  return Status::Error(exists ? ErrorCode::kExists : ErrorCode::kNoData, "{} of inode {}", name,
-                       id());
+  return Status::Error(exists ? ErrorCode::kExists : ErrorCode::kNoData, "attribute {} of inode {}",
+                       name, id());
 }
 
 }  // namespace
@@ -169,7 +172,8 @@ Result<PinnedInodePtr> PinByName(MountedFileSystem& files, const Identity& who,
     const bool is_new = std::exchange(previous, entry.attributes.st_ino) != entry.attributes.st_ino;
     if (acquired.code() != ErrorCode::kStaleHandle || !is_new) return Fail(acquired);
   } while (!deadline.Passed());
-  return Fail(ErrorCode::kDeadlineExceeded, "the name is replaced faster than it can be resolved");
+  return Fail(ErrorCode::kDeadlineExceeded,
+              "lookup timed out because the entry keeps being replaced");
 }
 
 }  // namespace cairn::client

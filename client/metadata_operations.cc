@@ -201,7 +201,7 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
   const bool is_listing = known && known->child == InodeId(0) && MayBeInherited(parent, name);
   if (known && !is_listing) {
     RETURN_IF_ERROR(cairn::CheckAccess(known->directory, ToCaller(who), kMayExecute));
-    if (known->child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such name");
+    if (known->child == InodeId(0)) return Fail(ErrorCode::kNotFound, "no such file or directory");
     if (mount_.cache.VersionOf(known->child) == 0) PrefetchAround(who, parent, name);
     Result<v1::EntryResponse> entry = FindAttributes(known->child, &who);
     // If the inode is gone, the name was removed too or now refers to another inode.
@@ -210,7 +210,7 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
   ASSIGN_OR_RETURN(v1::EntryResponse found, FetchEntry(who, parent, name));
   const InodeId inode(found.attributes().inode());
   if (!found.is_inherited()) CacheName(found.also(), parent, name, inode);
-  if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such name");
+  if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such file or directory");
   if (found.lease() == v1::LEASE_NONE && FindInUse(inode) != nullptr) return FindAttributes(inode);
   return found;
 }
@@ -391,7 +391,7 @@ Result<Entry> MetadataOperations::MakeSymlink(const Identity& who, InodeId paren
 Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, InodeId new_parent,
                                        std::string_view new_name) {
   RETURN_IF_ERROR(CheckChange(new_parent, new_name));
-  if (IsInSnapshot(inode)) return Fail(ErrorCode::kCrossDevice, "it lies in a snapshot");
+  if (IsInSnapshot(inode)) return Fail(ErrorCode::kCrossDevice, "the file is in a snapshot");
   const FileStatePtr file = mount_.files.Find(inode);
   const bool is_first_name = file != nullptr && file->writer().CommittedAttributes().links() == 0;
   if (is_first_name) RETURN_IF_ERROR(FlushIfQuotas(inode));
@@ -658,7 +658,7 @@ Result<std::string> MetadataOperations::GetXattr(const Identity& who, InodeId in
     RETURN_IF_ERROR(CheckXattr(*attributes, ToCaller(who), name, XattrUse::kRead));
     const std::optional<std::string> value = XattrIn(*attributes, name);
     if (value && !value->empty()) return *value;
-    if (value) return Fail(ErrorCode::kNoData, "{} of inode {}", name, inode);
+    if (value) return Fail(ErrorCode::kNoData, "attribute {} of inode {}", name, inode);
   }
   v1::GetXattrRequest request;
   *request.mutable_caller() = ToCaller(who);

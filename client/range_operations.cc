@@ -38,7 +38,7 @@ Result<v1::WriteChunkRequest::Fill> FillOf(int mode) {
     default:
       break;
   }
-  return Fail(ErrorCode::kNotSupported, "fallocate in mode {:#x}", mode);
+  return Fail(ErrorCode::kNotSupported, "unsupported fallocate mode {:#x}", mode);
 }
 
 // Counts the bytes of [begin, end) that lie in chunks that were never written.
@@ -59,7 +59,8 @@ Status RangeOperations::CheckRoom(FileWriter& file, uint64_t begin, uint64_t end
   if (wanted < kMuchRoom) return OkStatus();
   ASSIGN_OR_RETURN(const FileSystemSpace space, names_.Space(InodeId()));
   if (wanted <= space.available_bytes) return OkStatus();
-  return Status::Error(ErrorCode::kNoSpace, "no room for {} bytes of inode {}", wanted, file.id());
+  return Status::Error(ErrorCode::kNoSpace, "not enough space to allocate {} bytes for inode {}",
+                       wanted, file.id());
 }
 
 Status RangeOperations::Allocate(uint32_t uid, FileHandle& handle, int mode, uint64_t offset,
@@ -67,8 +68,10 @@ Status RangeOperations::Allocate(uint32_t uid, FileHandle& handle, int mode, uin
   constexpr uint64_t kMostBytes = INT64_MAX;
   RETURN_IF_ERROR(mount_.CheckWritable());
   RETURN_IF_ERROR(handle.TakeError());
-  if (length == 0 || offset > kMostBytes) return Status(ErrorCode::kInvalidArgument, "no bytes");
-  if (length > kMostBytes - offset) return Status(ErrorCode::kFileTooBig, "too many bytes");
+  if (length == 0 || offset > kMostBytes)
+    return Status(ErrorCode::kInvalidArgument, "the range is empty");
+  if (length > kMostBytes - offset)
+    return Status(ErrorCode::kFileTooBig, "the range exceeds the maximum file size");
   RangeWriter::Filling filling;
   ASSIGN_OR_RETURN(filling.fill, FillOf(mode));
   filling.offset = offset;
@@ -148,7 +151,7 @@ Result<uint64_t> RangeOperations::Seek(FileHandle& handle, uint64_t offset, int 
   RETURN_IF_ERROR(files_.PrepareRead(handle.file()));
   if (whence == SEEK_DATA) return SeekData(handle.file(), offset);
   if (whence == SEEK_HOLE) return SeekHole(handle.file(), offset);
-  return Fail(ErrorCode::kInvalidArgument, "lseek from {}", whence);
+  return Fail(ErrorCode::kInvalidArgument, "invalid lseek whence {}", whence);
 }
 
 Result<uint64_t> RangeOperations::CopyThrough(uint32_t uid, const Source& from, FileHandle& to,
@@ -247,7 +250,7 @@ Result<uint64_t> RangeOperations::Clone(uint32_t uid, const Source& from, FileHa
   if (IsTransient(cloned.code()) || cloned.code() == ErrorCode::kIoError) return Fail(cloned);
   if (!cloned
            .ok()) {  // Nothing has changed, and the copy finds out whether the cause holds for it.
-    LOG_DEBUG("file not cloned inode={} cause=\"{}\"", source.id(), cloned);
+    LOG_DEBUG("could not clone file inode={} cause=\"{}\"", source.id(), cloned);
     return 0;
   }
   to.set_cloned_from(source.id());

@@ -63,14 +63,15 @@ Status WriteBack::WritePages(Deadline deadline, const FileFilter& filter) {
     outcome->known.Notify();
   });
   if (AwaitUntil(outcome->known, deadline) && outcome->written) return OkStatus();
-  return {ErrorCode::kDeadlineExceeded, "the kernel has not written all mapped pages yet"};
+  return {ErrorCode::kDeadlineExceeded,
+          "timed out waiting for the kernel to write back memory-mapped pages"};
 }
 
 Status WriteBack::WriteLastPages(Deadline deadline) {
   Status written = WritePages(deadline, EveryFile);
   if (written.ok()) return written;
   const Status dropped(ErrorCode::kIoError,
-                       "the mount ended while the kernel may still have had changed pages");
+                       "the mount shut down while the kernel may still have had dirty pages");
   for (const FileStatePtr& file : MappableFiles()) {
     if (file->writer().IsUnlinked()) continue;
     mount_.session.losses().RecordWrite(file->id(), v1::MountLoss::CAUSE_UNMOUNTED, dropped);
@@ -273,7 +274,8 @@ Status WriteBack::SyncReopened(const std::vector<File>& files, Deadline deadline
       unsynced_.OnSynced(file);
       continue;
     }
-    Result<OpenFilePtr> handle = Fail(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
+    Result<OpenFilePtr> handle =
+        Fail(ErrorCode::kDeadlineExceeded, "timed out waiting for files to be synced");
     if (!deadline.Passed() && mount_.session.Ensure(deadline)) handle = Reopen(file, deadline);
     if (handle) {
       FileWriter& writer = FileHandle::Of(handles.emplace_back(*handle)).writer();
@@ -347,7 +349,7 @@ void WriteBack::SyncAhead() {
       files, [](const File& file) { return !file.writer->IsClean() || file.writer->HasHandles(); });
   std::ranges::sort(files, {}, &File::closed);
   const Status synced = SyncFiles(files, Deadline::After(kBackgroundSyncTimeout));
-  if (!synced.ok()) LOG_DEBUG("closed files not synced ahead cause=\"{}\"", synced);
+  if (!synced.ok()) LOG_DEBUG("could not sync closed files in advance cause=\"{}\"", synced);
   if (unsynced_.size() == 0 || !fsyncs_.IsActive(SystemClock().Now())) {
     syncing_ahead_ = false;
     return;

@@ -106,7 +106,7 @@ std::string ConfigReader::RequiredString(std::string_view key) {
     return {};
   }
   std::string value = String(key, "");
-  if (value.empty()) state_->WrongType(*node, key, "a string that is not empty");
+  if (value.empty()) state_->WrongType(*node, key, "a non-empty string");
   return value;
 }
 

@@ -22,8 +22,8 @@ ConfigKey HttpKey(uint16_t port, std::string_view pages) {
           .type = ConfigType::kAddressOrOff,
           .fallback = fmt::format("127.0.0.1:{}", port),
           .port = port,
-          .help = fmt::format("The address and TCP port for {}, or off. It has no TLS and asks for "
-                              "no password. The server also starts if the port is taken.",
+          .help = fmt::format("The address and TCP port for {}, or off. It uses neither TLS nor "
+                              "authentication. The server starts even if the port is in use.",
                               pages)};
 }
 
@@ -35,8 +35,8 @@ ConfigKey MetaserversKey(std::string default_rule) {
           .example = R"(["node1", "node2", "node3"])",
           .port = 7401,
           .help =
-              "The metaservers, each as HOST or HOST:PORT, with IPv6 addresses in brackets. "
-              "The port is that of their grpc_listen, 7401 if it is left out."};
+              "The metaservers, each as HOST or HOST:PORT, with IPv6 addresses in brackets. PORT "
+              "is the metaserver's grpc_listen port and defaults to 7401."};
 }
 
 std::vector<ConfigKey> MetaserverKeys() {
@@ -53,26 +53,27 @@ std::vector<ConfigKey> MetaserverKeys() {
        .fallback = int64_t{0},
        .least = 0,
        .most = 10,
-       .help = "How many paths the dashboard shows of files that cannot be read or have one copy "
-               "left. Everybody who reaches http_listen can read them."},
+       .help =
+           "The maximum number of paths that the dashboard shows for files that are unreadable or "
+           "have one replica left. They are visible to anyone who can connect to http_listen."},
       {.name = "unix_socket",
        .default_rule = "none",
        .example = R"("/run/cairn/metaserver.sock")",
-       .help = "A UNIX socket for mounts on this host. Every local user can connect to it without "
-               "a certificate, with the rights of that user."},
+       .help = "A UNIX socket for mounts on this host. Any local user can connect to it without a "
+               "certificate, with that user's permissions."},
       {.name = "raft.segment_bytes",
        .type = ConfigType::kSize,
        .fallback = int64_t{16} << 20,
        .least = int64_t{64} << 10,
        .most = int64_t{256} << 20,
-       .help = "The size of one file of the Raft log."},
+       .help = "The size of each Raft log segment file."},
       {.name = "raft.kept_log_bytes",
        .type = ConfigType::kSize,
        .fallback = int64_t{128} << 20,
        .least = int64_t{64} << 10,
        .most = int64_t{64} << 30,
-       .help = "How much of the Raft log is kept for metaservers that were away. One that is "
-               "further behind receives a full copy of the metadata."},
+       .help = "The amount of Raft log retained so that offline metaservers can catch up. A "
+               "metaserver that is further behind receives a full copy of the metadata."},
   };
 }
 
@@ -88,8 +89,8 @@ std::vector<ConfigKey> ChunkserverKeys() {
        .fallback = std::vector<std::string>(),
        .default_rule = "none",
        .example = R"(["/srv/disk1/cairn", "/srv/disk2/cairn"])",
-       .help = "One data directory for each disk, instead of the key directory. The server's user "
-               "must be able to write to them, and none may lie inside another."},
+       .help = "One data directory per disk, as an alternative to the directory key. They must be "
+               "writable by the server's user and must not be nested."},
       ListenKey("listen", 7410, "mounts and other servers"),
       HttpKey(7412, "metrics"),
       {.name = "host",
@@ -100,14 +101,16 @@ std::vector<ConfigKey> ChunkserverKeys() {
       {.name = "rack",
        .default_rule = "none",
        .example = R"("rack1")",
-       .help = "A name shared by servers that may fail together. Copies are spread over racks."},
+       .help = "The failure domain: a name shared by servers that may fail together. Replicas are "
+               "spread across racks."},
       {.name = "speed_tests",
        .type = ConfigType::kNumber,
        .fallback = int64_t{1},
        .least = 0,
        .most = 1,
-       .help = "With 0, this server is never compared with others, and never counts as slow. Set "
-               "that if its disks or its link are known to be slower than most."},
+       .help =
+           "Set to 0 to exclude this server from speed comparisons, so that it is never reported "
+           "as slow. Use this if its disks or network link are known to be slower than most."},
       {.name = "unix_socket",
        .default_rule = "none",
        .example = R"("/run/cairn/chunkserver.sock")",
@@ -122,8 +125,8 @@ std::vector<ConfigKey> ClientKeys() {
       {.name = "mount_source",
        .default_rule = "the hosts of metaservers, at port 7400",
        .example = R"("node1:7400,node2:7400,node3:7400")",
-       .help = "The addresses that mounts connect to. Set it if the key listen of the metaservers "
-               "names another port."},
+       .help = "The addresses that mounts connect to. Set this if the metaservers' listen key uses "
+               "a non-default port."},
   };
 }
 
@@ -146,9 +149,11 @@ void AddTlsKeys(ConfigKind kind, std::vector<ConfigKey>& keys) {
   keys.push_back({.name = "tls.ca",
                   .type = kind == ConfigKind::kClient ? ConfigType::kText : ConfigType::kPath,
                   .fallback = fmt::format("{}/tls/ca.crt", kConfigDirectory),
-                  .help = "The certificate of the cluster's certificate authority, in PEM."});
-  keys.push_back(IdentityKey(kind, "tls.certificate", "crt", "This host's certificate, in PEM."));
-  keys.push_back(IdentityKey(kind, "tls.key", "key", "The certificate's private key, in PEM."));
+                  .help = "The cluster's CA certificate, in PEM format."});
+  keys.push_back(
+      IdentityKey(kind, "tls.certificate", "crt", "This host's certificate, in PEM format."));
+  keys.push_back(
+      IdentityKey(kind, "tls.key", "key", "The certificate's private key, in PEM format."));
 }
 
 void AddLogKeys(ConfigKind kind, std::vector<ConfigKey>& keys) {

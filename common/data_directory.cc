@@ -31,7 +31,7 @@ Result<Fields> ParseFields(std::string_view text, const std::string& path) {
   if (text.size() > kMaxIdentityBytes || !text.starts_with(kTitle) ||
       last_line == std::string_view::npos ||
       text != WithChecksum(std::string(text.substr(0, last_line)))) {
-    return Fail(ErrorCode::kCorruption, "{} is not the identity of a data directory", path);
+    return Fail(ErrorCode::kCorruption, "{} is not a valid data directory identity file", path);
   }
   Fields fields;
   std::string_view rest = text.substr(0, last_line);
@@ -57,7 +57,7 @@ Result<uint64_t> NumberOf(const Fields& fields, std::string_view key, const std:
     const auto parsed = std::from_chars(found->second.data(), end, value);
     if (parsed.ec == std::errc() && parsed.ptr == end) return value;
   }
-  return Fail(ErrorCode::kCorruption, "{} has no number '{}'", path, key);
+  return Fail(ErrorCode::kCorruption, "{}: field '{}' is missing or not a number", path, key);
 }
 
 std::string TextOf(const Fields& fields, std::string_view key) {
@@ -129,7 +129,7 @@ Status CheckMayClearMark(const IdentityFile& file, const std::string& boot_id) {
                             file.role == kChunkserverRole && file.boot_id == boot_id;
   if (!needs_reboot) return OkStatus();
   return Status(ErrorCode::kNotSupported,
-                "it failed before cluster version 3, so restart its host first");
+                "the disk failed before cluster version 3, so restart its host first");
 }
 
 Status ClearFailureMark(FileSystem& files, const std::string& directory,
@@ -151,8 +151,8 @@ Result<IdentityFile> LoadIdentityFile(FileSystem& files, const std::string& dire
   ASSIGN_OR_RETURN(const uint64_t version, NumberOf(fields, "format", path));
   if (version < kFirstClusterVersion || version > kMaxClusterVersion) {
     return Fail(ErrorCode::kUnimplemented,
-                "{} has format {}, this program knows formats {} to {}: install the release that "
-                "the rest of the cluster runs",
+                "{} has format {}, but this program supports formats {} to {}: install the release "
+                "that the rest of the cluster runs",
                 directory, version, kFirstClusterVersion, kMaxClusterVersion);
   }
   IdentityFile file;
@@ -162,8 +162,9 @@ Result<IdentityFile> LoadIdentityFile(FileSystem& files, const std::string& dire
   std::string cluster = TextOf(fields, "cluster");
   if (server > UINT32_MAX || cluster.empty() != (server == 0) ||
       file.incarnation.value == UINT64_MAX) {
-    return Fail(ErrorCode::kCorruption, "{} names server {} of cluster '{}', start {}", path,
-                server, cluster, file.incarnation);
+    return Fail(ErrorCode::kCorruption,
+                "{} has an invalid identity: server {}, cluster '{}', incarnation {}", path, server,
+                cluster, file.incarnation);
   }
   file.format = static_cast<uint32_t>(version);
   file.role = TextOf(fields, "role");
@@ -209,18 +210,19 @@ Status DataDirectory::CheckDisk() {
   std::string cause = mark.value_or("unknown");
   while (!cause.empty() && cause.back() == '\n') cause.pop_back();
   return Status::Error(ErrorCode::kDiskFailed,
-                       "the disk of {0} has failed ({1}). If the cause has passed, 'cairn disk "
-                       "readmit {0}' checks it and takes it back. Do not empty it: it may hold "
-                       "the last copy of data. 'cairn health' says what depends on it",
+                       "the disk of {0} has failed ({1}). Once the cause is fixed, run 'cairn disk "
+                       "readmit {0}' to verify it and return it to service. Do not erase it: it "
+                       "may hold the last copy of data. 'cairn health' shows what depends on it",
                        path_, cause);
 }
 
 Result<IdentityFile> DataDirectory::Load() {
   ASSIGN_OR_RETURN(IdentityFile file, LoadIdentityFile(files_, path_));
   if (file.role != role_) {
-    return Fail(ErrorCode::kInvalidArgument,
-                "{} is the directory of a {}, not of a {}: give each server its own", path_,
-                file.role, role_);
+    return Fail(
+        ErrorCode::kInvalidArgument,
+        "{} is the data directory of a {}, not of a {}: use a separate directory for each server",
+        path_, file.role, role_);
   }
   // An older format does not name the mount, so the boot id alone decides.
   const bool names_mount = file.format >= kFaultRecordsClusterVersion;
@@ -247,9 +249,9 @@ Result<IdentityFile> DataDirectory::StartNewDirectory() {
     ASSIGN_OR_RETURN(const bool is_there, HasDirectory(files_, path_ + "/" + name));
     if (is_there) {
       return Fail(ErrorCode::kInvalidArgument,
-                  "{} holds '{}' but no identity: it is not an empty directory. Choose another "
-                  "one, and keep this one: it may hold the last copy of some data. 'cairn health' "
-                  "names the files that cannot be read without it",
+                  "{} is not empty: it contains '{}' but no identity file. Choose another "
+                  "directory, and keep this one: it may hold the last copy of some data. 'cairn "
+                  "health' lists the files that are unreadable without it",
                   path_, name);
     }
   }
@@ -293,7 +295,7 @@ DataIdentity DataDirectory::identity() const {
 
 Status DataDirectory::SetIdentity(const std::string& cluster_id, ServerId server) {
   if (!FitsIdentityFile(cluster_id) || server.value == 0) {
-    return Status::Error(ErrorCode::kInvalidArgument, "'{}' with server {} is not an identity",
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid identity: cluster '{}', server {}",
                          cluster_id, server);
   }
   absl::MutexLock lock(&change_mu_);
@@ -330,7 +332,7 @@ Status DataDirectory::RaiseFormat(uint32_t cluster_version) {
 
 Status DataDirectory::ChangeCluster(const std::string& cluster_id) {
   if (!FitsIdentityFile(cluster_id)) {
-    return Status::Error(ErrorCode::kInvalidArgument, "'{}' is not a cluster id", cluster_id);
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid cluster ID '{}'", cluster_id);
   }
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
@@ -358,7 +360,7 @@ void DataDirectory::MarkCacheIntact() {
 Status DataDirectory::MarkCacheLost() {
   cache_lost_ = true;
   if (format() < kFaultRecordsClusterVersion) {
-    return Status(ErrorCode::kNotSupported, "a failed flush needs cluster version 3");
+    return Status(ErrorCode::kNotSupported, "recording a failed flush requires cluster version 3");
   }
   RETURN_IF_ERROR(CheckInPlace());
   const Status removed = files_.Remove(IntactCacheFile(path_));
@@ -373,7 +375,7 @@ Status DataDirectory::MarkDiskFailed(const Status& cause) {
 Status DataDirectory::MarkCleanStop() {
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();
-  if (cache_lost_) return Status::Error(ErrorCode::kIoError, "a flush of {} has failed", path_);
+  if (cache_lost_) return Status::Error(ErrorCode::kIoError, "could not flush {}", path_);
   RETURN_IF_ERROR(CheckInPlace());
   if (file.format >= kFaultRecordsClusterVersion) MarkCacheIntact();
   file.boot_id = boot_id_;
@@ -403,7 +405,7 @@ Status DataDirectory::ConfirmStamp(uint64_t number, uint64_t token, bool forget_
 
 Status DataDirectory::RaiseIncarnation(Incarnation at_least) {
   if (at_least.value == UINT64_MAX) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{} is not an incarnation", at_least);
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid incarnation {}", at_least);
   }
   absl::MutexLock lock(&change_mu_);
   IdentityFile file = Current();

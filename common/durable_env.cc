@@ -98,7 +98,8 @@ leveldb::Status DurableEnv::BeginLog(const std::string& path,
 leveldb::Status DurableEnv::NewRandomAccessFile(const std::string& path,
                                                 leveldb::RandomAccessFile** out) {
   leveldb::Status status = target()->NewRandomAccessFile(path, out);
-  return status.IsNotFound() ? leveldb::Status::Corruption(path, "the table is gone") : status;
+  return status.IsNotFound() ? leveldb::Status::Corruption(path, "the table file is missing")
+                             : status;
 }
 
 leveldb::Status DurableEnv::RenameFile(const std::string& from, const std::string& to) {
@@ -111,7 +112,7 @@ leveldb::Status DurableEnv::RenameFile(const std::string& from, const std::strin
 // LevelDB takes that failure for a rename that did not happen, and removes its new manifest.
 leveldb::Status DurableEnv::RemoveFile(const std::string& path) {
   if (has_unsynced_rename_ && path.find("/MANIFEST-", path.rfind('/')) != std::string::npos) {
-    return leveldb::Status::IOError(path, "CURRENT may name it");
+    return leveldb::Status::IOError(path, "CURRENT may still refer to this file");
   }
   return target()->RemoveFile(path);
 }

@@ -116,13 +116,15 @@ DurableLevelDb::~DurableLevelDb() {
   if (remove_when_closed_) {
     db_.reset();
     Status status = RemoveAll(files_, directory_);
-    if (!status.ok()) LOG_WARN("a store is left behind path={} error={}", directory_, status);
+    if (!status.ok())
+      LOG_WARN("could not remove database directory path={} error={}", directory_, status);
     return;
   }
   leveldb::Status synced = env_->SyncLog();
-  if (!synced.ok()) LOG_ERROR("write-ahead log not synced at close error={}", synced.ToString());
+  if (!synced.ok())
+    LOG_ERROR("could not sync the write-ahead log on close error={}", synced.ToString());
   const Status marked = StoreSyncedMark();
-  if (!marked.ok()) LOG_ERROR("synced mark not stored at close error={}", marked);
+  if (!marked.ok()) LOG_ERROR("could not store the sync marker on close error={}", marked);
   db_.reset();
 }
 

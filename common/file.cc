@@ -55,7 +55,7 @@ Result<std::string> LoadFile(FileSystem& files, const std::string& path) {
   ASSIGN_OR_RETURN(std::unique_ptr<File> file, files.Open(path, OpenMode::kRead));
   ASSIGN_OR_RETURN(uint64_t size_bytes, file->Size());
   if (size_bytes > kMaxBytes) {
-    return Fail(ErrorCode::kTooLarge, "{}: {} bytes are too many to load", path, size_bytes);
+    return Fail(ErrorCode::kTooLarge, "{}: file is too large to load ({} bytes)", path, size_bytes);
   }
   std::string contents(size_bytes, '\0');
   auto out = std::as_writable_bytes(std::span(contents.data(), contents.size()));
@@ -103,7 +103,8 @@ Status DirectoryLock::CheckInPlace() const {
     return Status::FromErrno(errno, "stat " + directory_);
   }
   if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return OkStatus();
-  return Status::Error(ErrorCode::kStaleHandle, "another file system lies at {} now", directory_);
+  return Status::Error(ErrorCode::kStaleHandle, "a different file system is now mounted at {}",
+                       directory_);
 }
 
 DirectoryLock::~DirectoryLock() { close(descriptor_); }

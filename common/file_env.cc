@@ -250,7 +250,7 @@ leveldb::Status FileEnv::UnlockFile(leveldb::FileLock* lock) {
 
 leveldb::Status FileEnv::NewLogger(const std::string& path, leveldb::Logger** out) {
   *out = nullptr;
-  return leveldb::Status::NotSupported(path, "no diary");
+  return leveldb::Status::NotSupported(path, "the LevelDB info log is disabled");
 }
 
 void FileEnv::Schedule(void (*function)(void*), void* argument) {

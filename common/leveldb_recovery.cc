@@ -62,7 +62,8 @@ class LevelDbSurvey {
     ASSIGN_OR_RETURN(std::string name, LoadFile(files_, PathOf("CURRENT")));
     while (!name.empty() && name.back() == '\n') name.pop_back();
     if (!name.starts_with("MANIFEST-") || !Has(name)) {
-      return Fail(ErrorCode::kCorruption, "{} names no manifest that exists", PathOf("CURRENT"));
+      return Fail(ErrorCode::kCorruption, "{} does not refer to an existing manifest",
+                  PathOf("CURRENT"));
     }
     ASSIGN_OR_RETURN(const std::string manifest, LoadFile(files_, PathOf(name)));
     LevelDbLogReader reader(manifest);
@@ -125,17 +126,17 @@ class LevelDbSurvey {
       plan_.cuts.push_back({log.path, good_bytes, tail == LogTail::kEmpty});
     }
     const auto note = [&](std::string_view why) {
-      plan_.damage = Status::Error(ErrorCode::kCorruption, "{} is damaged at byte {}: {}", log.path,
+      plan_.damage = Status::Error(ErrorCode::kCorruption, "{} is corrupt at byte {}: {}", log.path,
                                    good_bytes, why);
     };
     if (!in_sequence && good_bytes == 0) {
-      note("it does not continue what was written before it");
+      note("there is a sequence gap after the preceding records");
     } else if (has_successor && (tail != LogTail::kEmpty || good_bytes == 0)) {
-      note("all of it was synced before the next log began");
+      note("it was fully synced before the next log was started");
     } else if (number == mark_.log_number && good_bytes < mark_.size_bytes) {
       note(fmt::format("it was synced up to byte {}", mark_.size_bytes));
     } else if (!CrashExplains(tail, unclean_boot_)) {
-      note("the bad record there is not the result of a crash");
+      note("the invalid record cannot be the result of a crash");
     }
   }
 
@@ -165,7 +166,7 @@ Status RecoverLevelDb(FileSystem& files, const std::string& directory,
                       const LevelDbRecoveryPlan& plan) {
   // Later logs go first, so that none of them can seem to continue a log that was cut.
   for (const std::string& path : plan.dropped_logs) {
-    LOG_WARN("write-ahead log dropped, it follows a damaged one path={}", path);
+    LOG_WARN("discarded a write-ahead log that follows a corrupt one path={}", path);
     RETURN_IF_ERROR(files.Remove(path));
   }
   if (!plan.damage.ok()) {
@@ -176,7 +177,8 @@ Status RecoverLevelDb(FileSystem& files, const std::string& directory,
   }
   for (const LevelDbRecoveryPlan::Cut& cut : plan.cuts) {
     if (!cut.is_padding) {
-      LOG_WARN("log cut at its last good record path={} kept_bytes={}", cut.path, cut.kept_bytes);
+      LOG_WARN("log truncated after its last valid record path={} kept_bytes={}", cut.path,
+               cut.kept_bytes);
     }
     ASSIGN_OR_RETURN(const std::unique_ptr<File> file, files.Open(cut.path, OpenMode::kReadWrite));
     RETURN_IF_ERROR(file->Truncate(cut.kept_bytes));

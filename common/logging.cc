@@ -22,7 +22,7 @@ Result<spdlog::level::level_enum> ParseLevel(const std::string& name) {
   if (name == "warn") return spdlog::level::warn;
   if (name == "error") return spdlog::level::err;
   return Fail(ErrorCode::kInvalidArgument,
-              "unknown log level '{}': one of trace, debug, info, warn, error", name);
+              "unknown log level '{}': expected one of trace, debug, info, warn, error", name);
 }
 
 Result<spdlog::sink_ptr> OpenSink(const LogOptions& options) {

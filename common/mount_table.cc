@@ -203,8 +203,7 @@ Status Unmount(const std::string& mount_point, bool lazy, Duration time) {
   // fusermount3 has one exit code for all failures; by far the most common is an open file.
   const int error = root ? *answer : EBUSY;
   if (error == EBUSY) {
-    return Status::Error(ErrorCode::kInUse, "{} cannot be unmounted: files are open there",
-                         mount_point);
+    return Status::Error(ErrorCode::kInUse, "cannot unmount {}: files are open there", mount_point);
   }
   return Status::FromErrno(error, "unmount " + mount_point);
 }

@@ -23,7 +23,7 @@ Result<int> RunApart(const std::function<int()>& work, Duration time,
       if (keep_waiting && keep_waiting()) continue;
       ::kill(child, SIGKILL);
       ::waitpid(child, &status, WNOHANG);
-      return Fail(ErrorCode::kDeadlineExceeded, "no answer within {} ms",
+      return Fail(ErrorCode::kDeadlineExceeded, "no response within {} ms",
                   std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
     }
     std::this_thread::sleep_for(kPollInterval);

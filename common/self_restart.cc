@@ -25,7 +25,7 @@ void RestartProcess(char** argv) {
   std::error_code ignored;
   execv(std::filesystem::read_symlink("/proc/self/exe", ignored).c_str(), argv);
   execv("/proc/self/exe", argv);
-  std::perror("the server cannot start anew");
+  std::perror("cannot restart the server");
   std::_Exit(EXIT_FAILURE);
 }
 

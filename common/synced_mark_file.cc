@@ -20,7 +20,7 @@ Result<SyncedMark> LoadSyncedMark(FileSystem& files, const std::string& director
   if (!bytes.has_value() && bytes.error().code() == ErrorCode::kNotFound) return SyncedMark();
   RETURN_IF_ERROR(bytes);
   const std::optional<SyncedMark> mark = DecodeSyncedMark(*bytes);
-  if (!mark) LOG_WARN("a damaged synced mark is ignored path={}", SyncedMarkPath(directory));
+  if (!mark) LOG_WARN("ignoring a corrupt sync marker path={}", SyncedMarkPath(directory));
   return mark.value_or(SyncedMark());
 }
 

@@ -53,14 +53,14 @@ Result<spdlog::sink_ptr> MakeSyslogSink(const std::string& socket_path) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (socket_path.size() >= sizeof(address.sun_path)) {
-    return Fail(ErrorCode::kInvalidArgument, "{} is too long for a socket", socket_path);
+    return Fail(ErrorCode::kInvalidArgument, "socket path {} is too long", socket_path);
   }
   socket_path.copy(address.sun_path, socket_path.size());
   Descriptor socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
   const timeval patience{.tv_sec = 0, .tv_usec = 500'000};
   if (!socket.is_open() ||
       ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) != 0) {
-    return Fail(Status::FromErrno(errno, "make a socket for the log"));
+    return Fail(Status::FromErrno(errno, "create the syslog socket"));
   }
   return std::make_shared<SyslogSink>(std::move(socket), address);
 }

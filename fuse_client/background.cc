@@ -26,7 +26,7 @@ constexpr std::string_view kSuccess("\0", 1);
     if (word == kSuccess) std::_Exit(0);
   }
   if (word.empty()) {
-    std::fprintf(stderr, "cairn-fuse: the mount process ended without a word\n");
+    std::fprintf(stderr, "cairn-fuse: the mount process exited unexpectedly\n");
     std::_Exit(code_of_silence);
   }
   std::fprintf(stderr, "cairn-fuse: %s\n", word.c_str() + 1);

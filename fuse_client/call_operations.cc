@@ -94,7 +94,9 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
   // Only the directory itself is known to lie on a mount that may be changed.
   if (call.method == v1::FILES_TRANSACT) {
     if (call.name[0] == '\0') return done(RunTransaction(request, *who, directory, *calls, *whole));
-    return done(Fail(ErrorCode::kInvalidArgument, "a transaction is about the directory itself"));
+    return done(
+        Fail(ErrorCode::kInvalidArgument,
+             "a transaction must be addressed to the open directory, not to an entry in it"));
   }
   const Result<InodeId> inode = FindInodeOfCall(context.files, *who, directory, call);
   if (!inode) return done(Fail(inode.error()));

@@ -34,10 +34,9 @@ class CallReply {
         Replace(*std::move(reply));
         return TakePartLocked();
       }
-      reply =
-          Fail(Status(ErrorCode::kBusy,
-                      call == calls_ ? "the mount holds too many replies that nobody has fetched"
-                                     : "another call uses the same descriptor"));
+      reply = Fail(Status(ErrorCode::kBusy, call == calls_
+                                                ? "the mount has too many unread replies"
+                                                : "the descriptor is in use by another call"));
     }
     MountCall part;
     part.code = static_cast<uint32_t>(internal::StatusOf(reply).code());

@@ -53,7 +53,7 @@ Result<Identity> IdentifyCommandCaller(fuse_req_t request) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
   if (!context.allows_commands) {
     return Fail(ErrorCode::kPermission,
-                "the mount has the option no_commands, and serves only system calls");
+                "commands are disabled on this mount by the option no_commands");
   }
   const bool is_user_zero = KernelLink::CallingUser() == 0 && !context.link->squash().AppliesTo(0);
   if (!is_user_zero || CallerOverridesPermissions()) return CallerOf(request);

@@ -35,12 +35,12 @@ Result<std::optional<std::string>> DescriptorCalls::AddPart(const MountCall& cal
   const uint64_t whole = uint64_t{call.size} + call.left + request_.size();
   if (call.size > call.bytes.size() || whole > kLongestCallBytes) {
     TakeRequest();
-    return Fail(ErrorCode::kTooLarge, "the request has {} bytes, and may have {}", whole,
+    return Fail(ErrorCode::kTooLarge, "the request is {} bytes, and the limit is {}", whole,
                 kLongestCallBytes);
   }
   if (call.left > 0 && unfinished_bytes > kMostUnfinishedBytes) {
     TakeRequest();
-    return Fail(ErrorCode::kBusy, "the mount holds too many requests that nobody has finished");
+    return Fail(ErrorCode::kBusy, "the mount has too many incomplete requests");
   }
   request_.append(call.bytes.data(), call.size);
   unfinished_bytes += call.size;
@@ -65,7 +65,7 @@ InodeId DescriptorCalls::Bind(InodeId directory) {
 }
 
 Status ChangeKeys::Add(InodeId directory, std::string_view key) {
-  if (key.size() != kChangesKeyBytes) return {ErrorCode::kInvalidArgument, "it is no key"};
+  if (key.size() != kChangesKeyBytes) return {ErrorCode::kInvalidArgument, "invalid key"};
   const absl::MutexLock lock(&mu_);
   if (keys_.size() == kMostChangeKeys) keys_.pop_front();
   keys_.emplace_back(directory, key);

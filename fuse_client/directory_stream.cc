@@ -82,7 +82,9 @@ Result<DirectoryStream::Cursor> DirectoryStream::Fetch(MountedFileSystem& files,
     absl::MutexLock lock(&mu_);
     from = places_.Find(offset);
   }
-  if (!from) return Fail(ErrorCode::kInvalidArgument, "{} is no place in {}", offset, inode_);
+  if (!from)
+    return Fail(ErrorCode::kInvalidArgument, "invalid offset {} in directory inode {}", offset,
+                inode_);
   Batch batch;
   batch.begin = offset;
   batch.with_attributes = attributes;

@@ -97,7 +97,8 @@ void SyncScope(fuse_req_t request, const fuse_file_info* file) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
   const auto outcome =
       ScopesOf(request).Sync(file->fh, std::min(context.timeout, kLongestWriteBack));
-  if (!outcome) return ReplyStatus(request, {ErrorCode::kInvalidArgument, "no scope has begun"});
+  if (!outcome)
+    return ReplyStatus(request, {ErrorCode::kInvalidArgument, "no sync scope has been started"});
   const SyncResult result{internal::StatusOf(outcome->lost), outcome->lost.value_or(LostFiles())};
   ScopeAnswer answer{MakeAnswer(request, result, !outcome->includes_all || IsFromRootOrOwner())};
   outcome->history.copy(answer.history.data(), answer.history.size() - 1);

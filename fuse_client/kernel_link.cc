@@ -161,7 +161,7 @@ Status KernelLink::Install(fuse_session* session, const std::string& device,
   io.writev = Write;
   const int descriptor = fuse_session_fd(session);
   const int error = fuse_session_custom_io(session, &io, descriptor);
-  if (error != 0) return Status::FromErrno(-error, "libfuse refuses our reading and writing");
+  if (error != 0) return Status::FromErrno(-error, "cannot install custom I/O handlers in libfuse");
   descriptor_ = descriptor;
   calls_.Start(descriptor, std::move(on_disconnect));
   return OkStatus();

@@ -60,11 +60,11 @@ Status LockFence::Refuse(const FileKey& file, uint32_t holder) {
   const absl::MutexLock lock(&mu_);
   if (!std::exchange(files_[file].logged, true)) {
     LOG_ERROR(
-        "a lock was lost with its session, so changes by its holder and that one's children fail "
+        "a lock was lost with its session; changes by the holder and its child processes fail "
         "until the file is closed inode={} session={} pid={}",
         file.second, file.first, holder);
   }
-  return Status::Error(ErrorCode::kIoError, "process {} has lost its lock of inode {}", holder,
+  return Status::Error(ErrorCode::kIoError, "process {} has lost its lock on inode {}", holder,
                        file.second);
 }
 

@@ -82,17 +82,17 @@ void Describe(CLI::App& app, CommandLine& line) {
   app.add_option("source", line.source,
                  "HOST[:PORT],...[:/DIRECTORY], or :/DIRECTORY with /etc/cairn/client.toml")
       ->required();
-  app.add_option("mount_point", line.mount_point, "an existing directory")->required();
-  app.add_option("-o", line.options, "comma-separated mount options");
+  app.add_option("mount_point", line.mount_point, "Existing directory to mount on")->required();
+  app.add_option("-o", line.options, "Comma-separated mount options");
   app.add_flag(line.helper ? "--foreground" : "-f,--foreground", line.foreground,
-               "do not go into the background");
+               "Run in the foreground");
   // mount(8) passes these to every helper.
-  app.add_flag("-n,-v", line.from_mount, "accepted from mount(8)");
-  app.add_flag("-s", line.sloppy, "pass over options that are unknown");
+  app.add_flag("-n,-v", line.from_mount, "Accepted for compatibility with mount(8)");
+  app.add_flag("-s", line.sloppy, "Ignore unknown mount options");
   if (!line.helper) return;
-  app.add_flag("-f", line.fake, "check the arguments, mount nothing");
-  app.add_option("-t", line.type, "accepted from mount(8)");
-  app.add_option("-N", line.mount_namespace, "the mount namespace to mount in, /proc/PID/ns/mnt");
+  app.add_flag("-f", line.fake, "Validate the arguments without mounting");
+  app.add_option("-t", line.type, "Accepted for compatibility with mount(8)");
+  app.add_option("-N", line.mount_namespace, "Mount in this mount namespace (/proc/PID/ns/mnt)");
 }
 
 Result<MountArguments> Prepare(const CommandLine& line) {
@@ -189,7 +189,8 @@ Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundSt
   const Status served = Serve(*files, arguments, line, background, meter, end);
   http.reset();  // The next mount may want the port while this one still writes back.
   if (served.ok()) {
-    LOG_INFO("unmounted, writing back mount_point={}", arguments.mount.place.mount_point);
+    LOG_INFO("unmounted, flushing pending writes mount_point={}",
+             arguments.mount.place.mount_point);
   }
   const Status finished = end.Finish();
   files.reset();  // This may wait for calls, so `end` still watches over it.
@@ -237,7 +238,7 @@ int main(int argc, char** argv) {
   cairn::SkipLockOrderChecks();
   // Left to libfuse it would be deadly again as soon as the session ends, before the last flush.
   signal(SIGPIPE, SIG_IGN);
-  CLI::App app("Mounts a Cairn cluster as a local directory.");
+  CLI::App app("Mount a Cairn cluster on a local directory");
   cairn::CommandLine line;
   line.helper = cairn::IsMountHelper(argv[0]);
   cairn::Describe(app, line);

@@ -28,8 +28,8 @@ Result<TlsFiles> WithHostCertificates(TlsFiles files, const std::string& directo
   if (files.key.empty()) files.key = config.text("tls.key");
   if (NamesAllFiles(files)) return files;
   return Fail(ErrorCode::kInvalidArgument,
-              "no certificates in {0}/tls: make them with 'cairn tls issue client', give "
-              "ca=,cert=,key=, or name them in {0}/client.toml",
+              "no certificates in {0}/tls: create them with 'cairn tls issue client', pass "
+              "ca=,cert=,key=, or set their paths in {0}/client.toml",
               directory);
 }
 

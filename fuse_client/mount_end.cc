@@ -51,7 +51,7 @@ Status MountEnd::Finish() {
   const LostFiles lost = files_.TakeLosses(geteuid(), kRootInode);
   Status outcome;
   if (lost.count > 0) {
-    outcome = Status::Error(ErrorCode::kIoError, "writes or changes of {} files are lost: {}",
+    outcome = Status::Error(ErrorCode::kIoError, "writes or changes to {} files were lost: {}",
                             lost.count, (synced.ok() ? lost.error : synced).message());
   } else if (!synced.ok()) {
     outcome =
@@ -67,7 +67,7 @@ void MountEnd::Watch(Deadline deadline) {
   if (AwaitUntil(destroyed_, Deadline::After(deadline.Left() + kWatchdogSlack))) return;
   absl::MutexLock lock(&mu_);
   if (!outcome_) {
-    LOG_ERROR("the mount ends although calls still wait for servers");
+    LOG_ERROR("shutting down the mount while calls are still waiting for servers");
     files_.End();
   }
   EndProcess(static_cast<int>(outcome_ && outcome_->ok() ? ExitCode::kOk : ExitCode::kFailed));

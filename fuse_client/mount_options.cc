@@ -86,7 +86,7 @@ Status SetTimeout(MountArguments& arguments, std::string_view value) {
 Status SetSync(MountArguments& arguments, std::string_view value) {
   if (value != "close" && value != "all") {
     return Status::Error(ErrorCode::kInvalidArgument,
-                         "sync={} is unknown; sync=close and sync=all are", value);
+                         "invalid option sync={}: expected sync=close or sync=all", value);
   }
   arguments.mount.sync_close = true;
   arguments.mount.buffers.queue_changes = value != "all";
@@ -104,8 +104,8 @@ Status SetConsistency(Consistency& consistency, std::string_view value) {
     consistency.level = value == "strong" ? Consistency::kStrong : Consistency::kEventual;
   } else {
     return Status::Error(ErrorCode::kInvalidArgument,
-                         "consistency={} is not strong, eventual, or bounded with a time from 1s "
-                         "to 60m (bounded:5s)",
+                         "invalid option consistency={}: expected strong, eventual, or bounded "
+                         "with a duration from 1s to 60m (example: bounded:5s)",
                          value);
   }
   return OkStatus();
@@ -116,8 +116,9 @@ Status SetAnonymous(uint32_t& id, std::string_view name, std::string_view value)
   uint32_t number = 0;
   auto [stopped, error] = std::from_chars(value.data(), end, number);
   if (error != std::errc() || stopped != end || number == UINT32_MAX) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{}={} is not the number of a {}", name,
-                         value, name == "anonuid" ? "user" : "group");
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid option {}={}: expected a numeric {} ID", name, value,
+                         name == "anonuid" ? "user" : "group");
   }
   id = number;
   return OkStatus();
@@ -126,7 +127,8 @@ Status SetAnonymous(uint32_t& id, std::string_view name, std::string_view value)
 // Sent as text, which other bytes are not; replaced, two different ones could become the same.
 Status SetIdentifier(std::string& id, std::string_view name, std::string_view value) {
   if (Printable(value) != value) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{}={} is not text", name, Printable(value));
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid option {}={}: expected printable text", name, Printable(value));
   }
   id = value;
   return OkStatus();
@@ -138,8 +140,8 @@ Status SetMetrics(MountArguments& arguments, std::string_view value) {
   const Result<Address> address =
       ParseAddress(fmt::format("{}{}", only_port ? "127.0.0.1:" : "", value), 0);
   if (!address || address->host.empty() || address->port == 0) {
-    return Status::Error(ErrorCode::kInvalidArgument, "metrics={} is neither PORT nor HOST:PORT",
-                         value);
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid option metrics={}: expected PORT or HOST:PORT", value);
   }
   arguments.metrics = *address;
   return OkStatus();
@@ -151,8 +153,9 @@ Status SetByteCount(std::optional<uint64_t>& bytes, std::string_view name, std::
   bytes = size ? std::optional(*size) : std::nullopt;
   if (!bytes) return InvalidMountValue(name, value, size.error().message());
   if (*bytes >= min_mib << 20 && *bytes <= max_mib << 20) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "{}={} is not a size from {}M to {}M", name,
-                       value, min_mib, max_mib);
+  return Status::Error(ErrorCode::kInvalidArgument,
+                       "invalid option {}={}: expected a size from {}M to {}M", name, value,
+                       min_mib, max_mib);
 }
 
 Status SetIoThreads(MountArguments& arguments, std::string_view value) {
@@ -161,8 +164,9 @@ Status SetIoThreads(MountArguments& arguments, std::string_view value) {
   size_t count = 0;
   auto [stopped, error] = std::from_chars(value.data(), end, count);
   if (error != std::errc() || stopped != end || count > kMaxIoThreads) {
-    return Status::Error(ErrorCode::kInvalidArgument, "io_threads={} is not a number from 0 to {}",
-                         value, kMaxIoThreads);
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid option io_threads={}: expected a number from 0 to {}", value,
+                         kMaxIoThreads);
   }
   arguments.mount.transport.io_threads = count;
   return OkStatus();
@@ -278,7 +282,7 @@ bool UsersMayAllowOthers(const std::string& fuse_conf) {
 Result<MountArguments> ParseMountArguments(std::string_view source, std::string_view options,
                                            bool sloppy) {
   if (source.starts_with('/')) {
-    return Fail(ErrorCode::kInvalidArgument, "'{0}' names no metaserver; did you mean ':{0}'?",
+    return Fail(ErrorCode::kInvalidArgument, "no metaserver in source '{0}'; did you mean ':{0}'?",
                 source);
   }
   MountArguments arguments;
@@ -316,8 +320,8 @@ Status CompleteFor(uint32_t user, const std::string& fuse_conf, MountArguments& 
   }
   if (!HasWord(words, "allow_other") || UsersMayAllowOthers(fuse_conf)) return OkStatus();
   return Status::Error(ErrorCode::kPermission,
-                       "only root may let others in: leave out allow_other, or have root write the "
-                       "line 'user_allow_other' into {}",
+                       "only root may use allow_other: omit the option, or ask root to add the "
+                       "line 'user_allow_other' to {}",
                        fuse_conf);
 }
 

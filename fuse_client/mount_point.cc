@@ -27,7 +27,8 @@ Status CheckDirectory(const std::string& place) {
   const files::file_status status = files::status(place, error);
   if (files::is_directory(status)) return OkStatus();
   if (status.type() == files::file_type::not_found) {
-    return Status::Error(ErrorCode::kNotFound, "mount point {} does not exist: mkdir -p {}", place,
+    return Status::Error(ErrorCode::kNotFound,
+                         "mount point {} does not exist; create it with: mkdir -p {}", place,
                          place);
   }
   if (error) return Status::FromErrno(error.value(), "mount point " + place);
@@ -46,7 +47,7 @@ Status CheckPlace(const std::string& place, std::string_view source) {
   const MountEntry* mount = MountAt(mounts, place);
   if (mount == nullptr || mount->type != kCairnMountType) return CheckDirectory(place);
   if (ShortSource(mount->source) != ShortSource(source)) return OkStatus();
-  return Status::Error(ErrorCode::kInUse, "{} is mounted on {} already", source, place);
+  return Status::Error(ErrorCode::kInUse, "{} is already mounted on {}", source, place);
 }
 
 // Empty: it cannot be locked, or not in time.
@@ -63,8 +64,8 @@ Descriptor LockDirectory(const std::string& place) {
 Status TakeAway(const std::string& place) {
   if (Unmount(place, /*lazy=*/true, kUnmountTime).ok()) return OkStatus();
   return Status::Error(ErrorCode::kPermission,
-                       "the process that served {} has died, and you may not take its mount away; "
-                       "root may: umount -l {}",
+                       "the process that served {} has died, and you do not have permission to "
+                       "unmount it; run as root: umount -l {}",
                        place, place);
 }
 
@@ -126,7 +127,7 @@ Status Remount(const std::string& path, const std::vector<std::string>& words) {
   if (::mount(nullptr, place.c_str(), nullptr, bits, nullptr) == 0) return OkStatus();
   if (errno == EBUSY) {
     return Status::Error(ErrorCode::kInUse,
-                         "{} cannot become read-only: files are open for writing", place);
+                         "cannot remount {} read-only: files are open for writing", place);
   }
   return Status::FromErrno(errno, "remount " + place);
 }
@@ -135,7 +136,7 @@ Status MakeNamesDurable(const std::string& path) {
   const Descriptor root(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (root.get() >= 0 && ::ioctl(root.get(), kDurableNamesRequest) == 0) return OkStatus();
   if (errno == ENOTTY) return OkStatus();  // An older mount queues no changes.
-  return Status::FromErrno(errno, "making changes of names in " + path + " synchronous");
+  return Status::FromErrno(errno, "making directory updates in " + path + " synchronous");
 }
 
 }  // namespace cairn::fuse

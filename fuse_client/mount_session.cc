@@ -136,7 +136,7 @@ class Greeter {
   void Greet() {
     struct stat root {};
     if (stat(options_.mount_point.c_str(), &root) != 0) {
-      status_ = Status::Error(ErrorCode::kUnavailable, "{} was mounted and does not answer: {}",
+      status_ = Status::Error(ErrorCode::kUnavailable, "{} was mounted but is not responding: {}",
                               options_.mount_point, std::generic_category().message(errno));
       pthread_kill(server_, SIGTERM);
       return;
@@ -204,7 +204,7 @@ Status ExplainFailedMount(const std::string& mount_point) {
   const std::string failure = mount_point + " cannot be mounted";
   if (error == 0) return Status(ErrorCode::kUnavailable, failure);
   if (error == EACCES || error == EPERM) {
-    return Status(ErrorCode::kAccessDenied, failure + ": you may not open /dev/fuse");
+    return Status(ErrorCode::kAccessDenied, failure + ": no permission to open /dev/fuse");
   }
   const Status cause = Status::FromErrno(error, failure + ": /dev/fuse");
   return Status(ErrorCode::kUnavailable, cause.message());
@@ -256,7 +256,7 @@ Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   fuse_session* session =
       fuse_session_new(arguments.get(), &operations, sizeof(operations), &context);
   if (session == nullptr) {
-    return Status::Error(ErrorCode::kInvalidArgument, "libfuse refuses the mount options");
+    return Status::Error(ErrorCode::kInvalidArgument, "libfuse rejected the mount options");
   }
   KernelCacheOf kernel(session, link);
   files.SetKernelCache(&kernel);

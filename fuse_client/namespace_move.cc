@@ -37,7 +37,7 @@ StagingPoint::~StagingPoint() {
 
 Status StagingPoint::Make() {
   std::string path = "/tmp/cairn-mount-XXXXXX";
-  if (::mkdtemp(path.data()) == nullptr) return Status::FromErrno(errno, "make " + path);
+  if (::mkdtemp(path.data()) == nullptr) return Status::FromErrno(errno, "create " + path);
   path_ = path;
   return OkStatus();
 }

@@ -38,7 +38,7 @@ void SignalWatch::Run() {
   if (loop_ended_.HasBeenNotified()) return;
   const Deadline deadline = begin_end_();
   const Status written = files_.WriteBackPages(Deadline::After(deadline.Left() / 2));
-  if (!written.ok()) LOG_ERROR("changes of mapped pages may be lost cause=\"{}\"", written);
+  if (!written.ok()) LOG_ERROR("changes to memory-mapped pages may be lost cause=\"{}\"", written);
   fuse_session_exit(session_);
   // The loop notices that only when a signal interrupts its wait. SIGHUP never ends the process.
   for (int i = 0; i < kWakeUps && !loop_ended_.HasBeenNotified(); ++i) {

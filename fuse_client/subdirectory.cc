@@ -11,9 +11,10 @@ namespace {
 Status Explain(const Status& error, std::string_view path) {
   if (error.code() == ErrorCode::kNotFound) {
     return Status::Error(ErrorCode::kNotFound,
-                         "the cluster has no directory {}: mount its root and make it", path);
+                         "the cluster has no directory {}: mount the root directory and create it",
+                         path);
   }
-  return Status::Error(error.code(), "directory {} of the cluster: {}", path, error.message());
+  return Status::Error(error.code(), "cluster directory {}: {}", path, error.message());
 }
 
 // Where the part of `path` begins that lies below the export's directory.
@@ -23,7 +24,7 @@ Result<size_t> SkipExportPath(const v1::Export& rule, std::string_view path) {
   while (walked != rule.path()) {
     if (begin >= path.size()) {
       return Fail(ErrorCode::kAccessDenied,
-                  "the certificate \"{}\" may mount only {} and what is below it: end the source "
+                  "the certificate \"{}\" may mount only {} and its subdirectories: end the source "
                   "with :{}",
                   rule.name(), rule.path(), rule.path());
     }
@@ -50,14 +51,13 @@ Result<InodeId> FindSubdirectory(MountedFileSystem& files, const Identity& who,
     begin = end + 1;
     if (name.empty() || name == ".") continue;
     if (name == "..") {
-      return Fail(ErrorCode::kInvalidArgument, "directory {} of the cluster: '..' is not followed",
-                  path);
+      return Fail(ErrorCode::kInvalidArgument, "cluster directory {}: '..' is not allowed", path);
     }
     const std::string_view so_far = path.substr(0, end);
     const Result<Entry> entry = files.Lookup(who, inode, name);
     if (!entry.has_value()) return Fail(Explain(entry.error(), so_far));
     if (!S_ISDIR(entry->attributes.st_mode)) {
-      return Fail(ErrorCode::kNotDirectory, "{} of the cluster is not a directory", so_far);
+      return Fail(ErrorCode::kNotDirectory, "cluster path {} is not a directory", so_far);
     }
     inode = InodeId(entry->attributes.st_ino);
   }

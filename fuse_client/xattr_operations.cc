@@ -64,7 +64,7 @@ void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t siz
     const Result<Entry> entry = FileSystemOf(request).GetAttributes(InodeOf(inode));
     if (entry && entry->is_incomplete) return ReplyBytes(request, "", size);
     return ReplyStatus(request,
-                       entry ? Status(ErrorCode::kNoData, "it is complete") : entry.error());
+                       entry ? Status(ErrorCode::kNoData, "the file is complete") : entry.error());
   }
   if (std::string_view(name) == kAgeAttribute) {
     const Result<Duration> age = FileSystemOf(request).AgeOf(InodeOf(inode));

@@ -10,7 +10,8 @@ namespace {
 
 Status CheckAdministrator(const PeerIdentity& peer) {
   if (IsTrusted(peer)) return OkStatus();
-  return Status::Error(ErrorCode::kPermission, "user {} may not command the cluster", peer.uid);
+  return Status::Error(ErrorCode::kPermission, "user {} is not permitted to administer the cluster",
+                       peer.uid);
 }
 
 }  // namespace
@@ -36,7 +37,8 @@ void Diagnostics::Register(Dispatcher& dispatcher) {
 
 Result<v1::SetLogLevelResponse> Diagnostics::ChangeLogLevel(const v1::SetLogLevelRequest& request) {
   if (request.seconds() == 0 || request.seconds() > kMaxLevelSeconds) {
-    return Fail(ErrorCode::kInvalidArgument, "a log level is changed for 1 s to 7 d, not for {} s",
+    return Fail(ErrorCode::kInvalidArgument,
+                "the duration of a log level change must be from 1 second to 7 days, not {} s",
                 request.seconds());
   }
   absl::MutexLock lock(&mu_);

@@ -102,7 +102,7 @@ Result<HttpRequest> ParseHttpRequest(std::string_view bytes) {
   parser.data = &parts;
   const http_parser_settings collectors = PartCollectors();
   http_parser_execute(&parser, &collectors, bytes.data(), bytes.size());
-  if (!parts.is_complete) return Fail(ErrorCode::kInvalidArgument, "this is no HTTP request");
+  if (!parts.is_complete) return Fail(ErrorCode::kInvalidArgument, "malformed HTTP request");
   const std::pair<std::string, std::string> target =
       absl::StrSplit(parts.target, absl::MaxSplits('?', 1));
   return HttpRequest{.method = http_method_str(static_cast<http_method>(parser.method)),

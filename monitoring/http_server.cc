@@ -55,24 +55,26 @@ class Responder {
   std::string Answer(std::string_view bytes) const {
     const Result<HttpRequest> request = ParseHttpRequest(bytes);
     if (request.has_value()) return SerializeHttpResponse(Route(*request), *request);
-    return SerializeHttpResponse({.status = 400, .body = "This port speaks HTTP.\n"}, {});
+    return SerializeHttpResponse({.status = 400, .body = "Malformed HTTP request.\n"}, {});
   }
 
  private:
   HttpResponse Route(const HttpRequest& request) const {
     if (request.method != "GET" && request.method != "HEAD") {
-      return {
-          .status = 405, .body = "This port only reads.\n", .headers = {{"Allow", "GET, HEAD"}}};
+      return {.status = 405,
+              .body = "Method not allowed: this port is read-only.\n",
+              .headers = {{"Allow", "GET, HEAD"}}};
     }
     // A web page could reach a loopback port by letting its own name resolve to 127.0.0.1.
     if (loopback_ && request.headers.contains("host")) {
       const Result<Address> host = ParseAddress(request.header("host"), 80);
       if (!host || !IsLoopbackHost(host->host)) {
-        return {.status = 403, .body = "This port listens on loopback; call it localhost.\n"};
+        return {.status = 403,
+                .body = "This port listens on loopback only; use the host name localhost.\n"};
       }
     }
     const auto route = routes_.find(request.path);
-    if (route == routes_.end()) return {.status = 404, .body = "There is no such page.\n"};
+    if (route == routes_.end()) return {.status = 404, .body = "Page not found.\n"};
     return route->second(request);
   }
 

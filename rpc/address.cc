@@ -17,7 +17,7 @@ Result<uint16_t> ParsePort(std::string_view digits, std::string_view text) {
   unsigned port = 0;
   auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
   if (error != std::errc() || end != digits.data() + digits.size() || port > 65535) {
-    return Fail(ErrorCode::kInvalidArgument, "bad port in address '{}'", text);
+    return Fail(ErrorCode::kInvalidArgument, "invalid port in address '{}'", text);
   }
   return static_cast<uint16_t>(port);
 }
@@ -28,7 +28,7 @@ Status CheckHost(std::string_view host, std::string_view text) {
     return (c >= 0 && c <= ' ') || c == 0x7f;
   });
   if (!has_control && host.find_first_of("/[],") == std::string_view::npos) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "bad address '{}'", text);
+  return Status::Error(ErrorCode::kInvalidArgument, "invalid address '{}'", text);
 }
 
 // A host may have that name, too: "unix:7400".
@@ -39,15 +39,16 @@ bool IsUnix(std::string_view text) {
 
 Result<Address> ParseUnix(std::string_view path, std::string_view text) {
   if (path.find('\0') != std::string_view::npos) {
-    return Fail(ErrorCode::kInvalidArgument, "bad address '{}'", text);
+    return Fail(ErrorCode::kInvalidArgument, "invalid address '{}'", text);
   }
   if (path.empty() || path.front() != '/') {
     return Fail(ErrorCode::kInvalidArgument, "address '{}': the socket's path must be absolute",
                 text);
   }
   if (path.size() >= sizeof(sockaddr_un::sun_path)) {
-    return Fail(ErrorCode::kInvalidArgument, "address '{}': a socket's path has at most {} bytes",
-                text, sizeof(sockaddr_un::sun_path) - 1);
+    return Fail(ErrorCode::kInvalidArgument,
+                "address '{}': the socket path must not exceed {} bytes", text,
+                sizeof(sockaddr_un::sun_path) - 1);
   }
   Address address;
   address.unix_path = std::string(path);
@@ -57,13 +58,13 @@ Result<Address> ParseUnix(std::string_view path, std::string_view text) {
 Result<Address> ParseBracketed(std::string_view text, uint16_t default_port) {
   size_t close = text.find(']');
   if (close == std::string_view::npos || close == 1) {
-    return Fail(ErrorCode::kInvalidArgument, "bad address '{}'", text);
+    return Fail(ErrorCode::kInvalidArgument, "invalid address '{}'", text);
   }
   Address address{std::string(text.substr(1, close - 1)), default_port, ""};
   RETURN_IF_ERROR(CheckHost(address.host, text));
   std::string_view rest = text.substr(close + 1);
   if (rest.empty()) return address;
-  if (rest.front() != ':') return Fail(ErrorCode::kInvalidArgument, "bad address '{}'", text);
+  if (rest.front() != ':') return Fail(ErrorCode::kInvalidArgument, "invalid address '{}'", text);
   ASSIGN_OR_RETURN(address.port, ParsePort(rest.substr(1), text));
   return address;
 }

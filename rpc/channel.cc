@@ -185,7 +185,7 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::Connected(Deadline deadlin
       while (connecting_ && !closed_) {
         WaitAWhile(changed_, mu_, deadline);
         if (connecting_ && deadline.Passed()) {
-          return Fail(ErrorCode::kDeadlineExceeded, "no connection to {} in time", name_);
+          return Fail(ErrorCode::kDeadlineExceeded, "timed out connecting to {}", name_);
         }
       }
       if (closed_) return Fail(ErrorCode::kCancelled, "the channel to {} is closed", name_);
@@ -259,7 +259,7 @@ Status FrameChannel::AwaitQueued(Deadline deadline) {
   absl::MutexLock lock(&mu_);
   while (sends_queued_ && !closed_) {
     if (deadline.Passed()) {
-      return Status::Error(ErrorCode::kDeadlineExceeded, "no connection to {} in time", name_);
+      return Status::Error(ErrorCode::kDeadlineExceeded, "timed out connecting to {}", name_);
     }
     WaitAWhile(changed_, mu_, deadline);
   }

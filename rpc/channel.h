@@ -30,7 +30,7 @@ struct RawReply {
   Result<Response> Parse() const {
     Response response;
     if (!response.ParseFromString(body)) {
-      return Fail(ErrorCode::kCorruption, "the answer does not parse as {}",
+      return Fail(ErrorCode::kCorruption, "cannot parse the response as {}",
                   response.GetTypeName());
     }
     return response;

@@ -34,7 +34,9 @@ Connection::~Connection() {
   absl::ReleasableMutexLock lock(&mu_);
   const bool has_calls = !pending_.empty();
   lock.Release();
-  if (has_calls) Break(Status::Error(ErrorCode::kUnavailable, "{} was given up", options_.peer));
+  if (has_calls)
+    Break(Status::Error(ErrorCode::kUnavailable, "the connection to {} was abandoned",
+                        options_.peer));
   options_.poller->Unwatch(stream_->descriptor());
   int descriptor = writable_descriptor_.load();
   if (descriptor < 0) return;
@@ -150,7 +152,8 @@ std::optional<FaultRule> Connection::Fault(FaultOperation operation) {
 Result<FrameWriter::Progress> Connection::SendFrame(OutgoingFrame frame) {
   if (auto fault = Fault(FaultOperation::kSend)) {
     if (fault->kind == FaultKind::kDrop) return FrameWriter::Progress::kDone;
-    Break(Status::Error(ErrorCode::kUnavailable, "{}: cut by a fault rule", options_.peer));
+    Break(
+        Status::Error(ErrorCode::kUnavailable, "{}: disconnected by a fault rule", options_.peer));
     return Fail(broken_because());
   }
   auto progress = writer_.Send(std::move(frame));
@@ -205,7 +208,7 @@ std::optional<Result<RawReply>> Connection::Await(PendingCall& call, bool owns_w
     return std::nullopt;
   }
   return Result<RawReply>(
-      Fail(ErrorCode::kDeadlineExceeded, "{} did not answer in time", options_.peer));
+      Fail(ErrorCode::kDeadlineExceeded, "{} did not respond in time", options_.peer));
 }
 
 bool Connection::PlanWake(PendingCall& call) {

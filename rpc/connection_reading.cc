@@ -63,7 +63,8 @@ void Connection::HearLastWords() {
 Status Connection::TakeFrame(Frame frame, std::vector<Completed>& completed) {
   if (auto fault = Fault(FaultOperation::kReceive)) {
     if (fault->kind == FaultKind::kDrop) return OkStatus();
-    return Status::Error(ErrorCode::kUnavailable, "{}: cut by a fault rule", options_.peer);
+    return Status::Error(ErrorCode::kUnavailable, "{}: disconnected by a fault rule",
+                         options_.peer);
   }
   if (frame.header.kind == FrameKind::kGoodbye) {
     absl::MutexLock lock(&mu_);
@@ -88,7 +89,7 @@ Status Connection::TakeFrame(Frame frame, std::vector<Completed>& completed) {
     case FrameKind::kGoodbye:
       break;
   }
-  return Status::Error(ErrorCode::kCorruption, "{}: a second Hello", options_.peer);
+  return Status::Error(ErrorCode::kCorruption, "{}: duplicate Hello frame", options_.peer);
 }
 
 Status Connection::TakeHello(const Frame& frame) {
@@ -99,7 +100,8 @@ Status Connection::TakeHello(const Frame& frame) {
   // An empty metaserver may join any cluster while this connection lasts.
   if (options_.hello.role() == v1::ROLE_CLIENT && !options_.hello.cluster_id().empty() &&
       hello->role() == v1::ROLE_METASERVER && hello->cluster_id().empty()) {
-    return Explain(Status(ErrorCode::kUnavailable, "the metaserver belongs to no cluster yet"));
+    return Explain(
+        Status(ErrorCode::kUnavailable, "the metaserver does not belong to a cluster yet"));
   }
   absl::MutexLock lock(&mu_);
   peer_hello_ = *std::move(hello);
@@ -142,7 +144,8 @@ void Connection::RefuseRequest(const FrameHeader& request) {
   header.request_id = request.request_id;
   header.code = static_cast<uint16_t>(ErrorCode::kUnimplemented);
   auto frame = MakeFrame(
-      header, MakeDetail(Status(ErrorCode::kUnimplemented, "this client takes no requests")), {});
+      header, MakeDetail(Status(ErrorCode::kUnimplemented, "this client does not accept requests")),
+      {});
   auto progress = SendFrame(std::move(*frame));
   if (progress.has_value() && *progress == FrameWriter::Progress::kBlocked) WatchWriting();
 }
@@ -239,9 +242,9 @@ void Connection::ExpireCalls() {
         next = std::min(next, call.progress.NextReview());
         continue;
       }
-      expired.push_back({std::move(call.callback),
-                         Fail(ErrorCode::kDeadlineExceeded, "{} did not answer in time",
-                              options_.peer)});
+      expired.push_back(
+          {std::move(call.callback),
+           Fail(ErrorCode::kDeadlineExceeded, "{} did not respond in time", options_.peer)});
       pending_.erase(here);
     }
   }

@@ -96,7 +96,7 @@ Result<std::unique_ptr<Stream>> Secure(int descriptor, const TlsContext& tls, De
     }
     short events = result.state == IoState::kWantWrite ? POLLOUT : POLLIN;
     if (PollUntil(stream->descriptor(), events, deadline) == 0) {
-      return Fail(ErrorCode::kUnavailable, "no answer to the TLS handshake");
+      return Fail(ErrorCode::kUnavailable, "the TLS handshake timed out");
     }
   }
 }
@@ -157,14 +157,15 @@ Addresses Resolve(const std::string& host, uint16_t port, Deadline deadline) {
   }).detach();
   absl::MutexLock lock(&lookup->mu);
   bool in_time = AwaitUntil(lookup->mu, absl::Condition(&lookup->done), deadline);
-  if (!in_time) return Fail(ErrorCode::kUnavailable, "resolve {}: no answer in time", host);
+  if (!in_time) return Fail(ErrorCode::kUnavailable, "resolve {}: timed out", host);
   return lookup->found;
 }
 
 Result<std::unique_ptr<Stream>> Dial(const Address& address, const TlsContext* tls,
                                      const Resolver& resolver, Deadline deadline) {
   ASSIGN_OR_RETURN(std::vector<SocketAddress> found, AddressesOf(address, resolver, deadline));
-  Status last = Status::Error(ErrorCode::kUnavailable, "the name has no address");
+  Status last =
+      Status::Error(ErrorCode::kUnavailable, "the host name does not resolve to an address");
   for (size_t i = 0; i < found.size(); ++i) {
     auto share = deadline.Left() / static_cast<int64_t>(found.size() - i);
     auto stream = TryOne(found[i], tls, Deadline::After(share));

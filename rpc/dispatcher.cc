@@ -34,7 +34,7 @@ std::vector<v1::Method> Dispatcher::Methods() const {
 void Dispatcher::Dispatch(v1::Method method, std::shared_ptr<ServerCall> call) const {
   auto found = handlers_.find(method);
   if (found == handlers_.end()) {
-    call->Fail(Status::Error(ErrorCode::kUnimplemented, "nobody handles method {} here",
+    call->Fail(Status::Error(ErrorCode::kUnimplemented, "this server does not implement method {}",
                              static_cast<int>(method)));
     return;
   }

@@ -101,7 +101,7 @@ class Dispatcher {
     HandleRaw(method, [handler = std::move(handler)](std::shared_ptr<ServerCall> call) {
       auto request = std::make_shared<Request>();
       if (!request->ParseFromArray(call->body().data(), static_cast<int>(call->body().size()))) {
-        call->Fail(Status::Error(ErrorCode::kInvalidArgument, "the request does not parse as {}",
+        call->Fail(Status::Error(ErrorCode::kInvalidArgument, "cannot parse the request as {}",
                                  request->GetTypeName()));
         return;
       }

@@ -53,14 +53,14 @@ std::array<std::byte, kFrameHeaderBytes> EncodeFrameHeader(const FrameHeader& he
 Result<FrameHeader> DecodeFrameHeader(std::span<const std::byte, kFrameHeaderBytes> bytes) {
   const std::byte* at = bytes.data();
   if (Load<uint32_t>(at) != kFrameMagic) {
-    return Fail(ErrorCode::kCorruption, "not a frame: magic {:#010x}", Load<uint32_t>(at));
+    return Fail(ErrorCode::kCorruption, "invalid frame magic {:#010x}", Load<uint32_t>(at));
   }
   if (Crc32c(at, kCrcOffset) != Load<uint32_t>(at + kCrcOffset)) {
-    return Fail(ErrorCode::kCorruption, "frame header does not match its CRC");
+    return Fail(ErrorCode::kCorruption, "CRC mismatch in frame header");
   }
   uint8_t version = Load<uint8_t>(at + 4);
   if (version != kFrameVersion) {
-    return Fail(ErrorCode::kUnimplemented, "frame version {}, this is version {}", version,
+    return Fail(ErrorCode::kUnimplemented, "unsupported frame version {}, expected {}", version,
                 kFrameVersion);
   }
   uint8_t kind = Load<uint8_t>(at + 5);

@@ -76,7 +76,8 @@ Result<FrameReader::Progress> FrameReader::Fill(Stream& stream) {
       return Progress::kWantWrite;
     case IoState::kClosed:
       if (!in_frame()) return Progress::kClosed;
-      return Fail(ErrorCode::kUnavailable, "the peer closed in the middle of a frame");
+      return Fail(ErrorCode::kUnavailable,
+                  "the peer closed the connection in the middle of a frame");
     case IoState::kFailed:
       break;
   }

@@ -24,7 +24,7 @@ Result<OutgoingFrame> MakeFrame(FrameHeader header, const google::protobuf::Mess
                                 Payload payload) {
   size_t body_bytes = body.ByteSizeLong();
   if (body_bytes > kMaxBodyBytes || payload.size() > kMaxPayloadBytes) {
-    return Fail(ErrorCode::kTooLarge, "a frame of {} + {} bytes is over the limits of {} + {}",
+    return Fail(ErrorCode::kTooLarge, "a frame of {} + {} bytes exceeds the limits of {} + {}",
                 body_bytes, payload.size(), kMaxBodyBytes, kMaxPayloadBytes);
   }
   header.body_bytes = static_cast<uint32_t>(body_bytes);
@@ -43,7 +43,7 @@ Result<FrameWriter::Progress> FrameWriter::Send(OutgoingFrame frame) {
     absl::MutexLock lock(&mu_);
     if (broken_) return Fail(ErrorCode::kUnavailable, "the connection is broken");
     if (writing_ && queued_bytes() + size > max_queued_bytes_) {
-      return Fail(ErrorCode::kUnavailable, "{} bytes wait to be sent to this peer already",
+      return Fail(ErrorCode::kUnavailable, "the send queue for this peer is full ({} bytes)",
                   queued_bytes());
     }
     queued_bytes_.fetch_add(size, std::memory_order_relaxed);

@@ -85,7 +85,7 @@ class GrpcConnection {
     RETURN_IF_ERROR(NameCertificate(FromGrpc(status, context, method + " at " + peer_)));
     ASSIGN_OR_RETURN(const grpc::Slice bytes, Flatten(answer));
     if (!response.ParseFromArray(bytes.begin(), static_cast<int>(bytes.size()))) {
-      return Status::Error(ErrorCode::kCorruption, "the answer of {} to {} does not parse", peer_,
+      return Status::Error(ErrorCode::kCorruption, "cannot parse the response from {} to {}", peer_,
                            method);
     }
     return OkStatus();

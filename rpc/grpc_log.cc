@@ -46,8 +46,9 @@ void LogFailedHandshake(std::string_view message) {
     LogGrpcRefusal(
         fmt::format("the peer refuses the certificate {}: {}", files.certificate, reason));
   } else {
-    LogGrpcRefusal(fmt::format("the peer needs TLS 1.3 and a certificate of the CA in {}: {}",
-                               files.ca, reason));
+    LogGrpcRefusal(
+        fmt::format("the peer must use TLS 1.3 and a certificate signed by the CA in {}: {}",
+                    files.ca, reason));
   }
 }
 

@@ -45,7 +45,7 @@ Status ProbeForRefusal(const Address& address, const TlsContext& tls, Deadline d
     if (!hangs_up.value_or(false)) return OkStatus();
     if (!tls.credentials()->CheckValid().ok()) break;  // That explains the first time already.
   }
-  const Status why = tls.credentials()->ExplainRefusal("its log has the reason");
+  const Status why = tls.credentials()->ExplainRefusal("see its log for the reason");
   return Status::Error(why.code(), "{}: {}", address.ToString(), why.message());
 }
 

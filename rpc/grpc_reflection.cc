@@ -50,16 +50,16 @@ class ReflectionReactor final : public grpc::ServerGenericBidiReactor {
     const auto bytes = Flatten(question_);
     if (!bytes.has_value() ||
         !request.ParseFromArray(bytes->begin(), static_cast<int>(bytes->size()))) {
-      return End({grpc::StatusCode::INVALID_ARGUMENT, "the request does not parse"});
+      return End({grpc::StatusCode::INVALID_ARGUMENT, "cannot parse the request"});
     }
     grpc::Slice slice(Reflect(request, services_).SerializeAsString());
     answer_ = grpc::ByteBuffer(&slice, 1);
     StartWrite(&answer_);
   }
   void OnWriteDone(bool ok) override {
-    ok ? StartRead(&question_) : End({grpc::StatusCode::CANCELLED, "the client went away"});
+    ok ? StartRead(&question_) : End({grpc::StatusCode::CANCELLED, "the client disconnected"});
   }
-  void OnCancel() override { End({grpc::StatusCode::CANCELLED, "the client went away"}); }
+  void OnCancel() override { End({grpc::StatusCode::CANCELLED, "the client disconnected"}); }
   void OnDone() override { delete this; }
 
  private:
@@ -96,7 +96,7 @@ ServerReflectionResponse Reflect(const ServerReflectionRequest& request,
       break;
     case ServerReflectionRequest::MESSAGE_REQUEST_NOT_SET:
       response.mutable_error_response()->set_error_code(grpc::StatusCode::UNIMPLEMENTED);
-      response.mutable_error_response()->set_error_message("this question is not answered here");
+      response.mutable_error_response()->set_error_message("unsupported reflection request");
   }
   return response;
 }

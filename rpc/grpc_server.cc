@@ -62,7 +62,7 @@ class GenericService final : public grpc::CallbackGenericService {
     }
     const auto method = methods_.find(context->method());
     if (method != methods_.end()) return NewUnaryCall(dispatcher_, method->second, *context);
-    return NewRefusedCall(Status(ErrorCode::kUnimplemented, "no method " + context->method()),
+    return NewRefusedCall(Status(ErrorCode::kUnimplemented, "unknown method " + context->method()),
                           *context);
   }
 
@@ -92,11 +92,11 @@ class GrpcServerImpl final : public GrpcServer {
     builder.RegisterCallbackGenericService(&service_);
     server_ = builder.BuildAndStart();
     if (server_ == nullptr || port_ == 0) {
-      return Status::Error(ErrorCode::kUnavailable,
-                           "cannot listen on {} (gRPC): in use, or not an address of this host; "
-                           "stop the process that listens there ('ss -lnp' names it), or "
-                           "configure another address",
-                           options_.listen.ToString());
+      return Status::Error(
+          ErrorCode::kUnavailable,
+          "cannot listen on {} (gRPC): in use, or not an address of this host; stop the process "
+          "that is using the port (see 'ss -lnp'), or configure another address",
+          options_.listen.ToString());
     }
     SetServing(false);
     return OkStatus();

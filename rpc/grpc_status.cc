@@ -128,7 +128,7 @@ Result<grpc::Slice> Flatten(const grpc::ByteBuffer& buffer) {
   grpc::Slice slice;
   if (buffer.Valid() && !buffer.TrySingleSlice(&slice).ok() &&
       !buffer.DumpToSingleSlice(&slice).ok()) {
-    return Fail(ErrorCode::kInternal, "a gRPC message cannot be read");
+    return Fail(ErrorCode::kInternal, "cannot read the gRPC message");
   }
   return slice;
 }

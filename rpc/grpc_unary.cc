@@ -53,7 +53,8 @@ class UnaryReactor final : public grpc::ServerGenericBidiReactor {
   void OnReadDone(bool ok) override;
   void OnCancel() override {
     NoteReactorCallback(this);
-    if (claim_->Take()) Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client went away"));
+    if (claim_->Take())
+      Finish(grpc::Status(grpc::StatusCode::CANCELLED, "the client disconnected"));
   }
   void OnDone() override { DeleteReactor(this); }
 
@@ -85,7 +86,7 @@ class GrpcServerCall final : public ServerCall {
     // Queues drop expired calls, and this answer may arrive before the client's own timer fires.
     Fail(deadline_.Passed()
              ? Status(ErrorCode::kDeadlineExceeded, "the call timed out in the server's queue")
-             : Status(ErrorCode::kInternal, "the call was dropped without an answer"));
+             : Status(ErrorCode::kInternal, "the call was dropped without a response"));
   }
 
   std::string_view body() const override {
@@ -97,9 +98,11 @@ class GrpcServerCall final : public ServerCall {
 
   void Reply(const google::protobuf::MessageLite& response, Payload payload) override {
     if (!payload.empty()) {
-      Fail(Status(ErrorCode::kNotSupported, "the answer has a payload: call this over frames"));
+      Fail(Status(ErrorCode::kNotSupported,
+                  "the response has a payload, which requires the frame protocol instead of gRPC"));
     } else if (response.ByteSizeLong() > static_cast<size_t>(kMaxGrpcMessageSize)) {
-      Fail(Status::Error(ErrorCode::kTooLarge, "the answer has {} bytes", response.ByteSizeLong()));
+      Fail(Status::Error(ErrorCode::kTooLarge, "the response is too large ({} bytes)",
+                         response.ByteSizeLong()));
     } else if (claim_->Take()) {
       reactor_.Succeed(response);
     }

@@ -64,7 +64,9 @@ class WatchStream final : public grpc::ServerGenericBidiReactor {
     AskForPage();
   }
   void OnWriteDone(bool ok) override { ok ? AskForPage() : OnCancel(); }
-  void OnCancel() override { End(*link_, Status(ErrorCode::kCancelled, "the client went away")); }
+  void OnCancel() override {
+    End(*link_, Status(ErrorCode::kCancelled, "the client disconnected"));
+  }
   void OnDone() override { delete this; }
 
  private:
@@ -83,7 +85,8 @@ class WatchPageCall final : public ServerCall {
   WatchPageCall(std::shared_ptr<WatchLink> link, std::string body, PeerIdentity peer)
       : link_(std::move(link)), body_(std::move(body)), peer_(std::move(peer)) {}
   ~WatchPageCall() override {
-    if (!is_answered_) WatchStream::End(*link_, {ErrorCode::kUnavailable, "the server stops"});
+    if (!is_answered_)
+      WatchStream::End(*link_, {ErrorCode::kUnavailable, "the server is shutting down"});
   }
 
   std::string_view body() const override { return body_; }

@@ -11,8 +11,9 @@ constexpr size_t kMaxMessageBytes = 4096;
 Status CheckWanted(const v1::Hello& caller, const v1::Hello& server) {
   const uint32_t wanted = caller.wanted_server();
   if (wanted == 0 || wanted == server.server()) return OkStatus();
-  return Status::Error(ErrorCode::kUnavailable, "server {} is wanted, but server {} listens here",
-                       wanted, server.server());
+  return Status::Error(ErrorCode::kUnavailable,
+                       "expected server {}, but server {} is listening at this address", wanted,
+                       server.server());
 }
 
 }  // namespace
@@ -26,15 +27,15 @@ v1::Hello WithVersions(v1::Hello hello) {
 
 Status CheckHello(const v1::Hello& ours, const v1::Hello& theirs) {
   if (theirs.max_version() < ours.min_version() || ours.max_version() < theirs.min_version()) {
-    return Status::Error(ErrorCode::kUnimplemented,
-                         "the peer speaks protocol versions {} to {}, this side {} to {}",
-                         theirs.min_version(), theirs.max_version(), ours.min_version(),
-                         ours.max_version());
+    return Status::Error(
+        ErrorCode::kUnimplemented,
+        "the peer supports protocol versions {} to {}, but this process supports {} to {}",
+        theirs.min_version(), theirs.max_version(), ours.min_version(), ours.max_version());
   }
   if (!ours.cluster_id().empty() && !theirs.cluster_id().empty() &&
       ours.cluster_id() != theirs.cluster_id()) {
     return Status::Error(ErrorCode::kWrongCluster,
-                         "the peer belongs to cluster {}, this side to cluster {}",
+                         "the peer belongs to cluster {}, but this process belongs to cluster {}",
                          theirs.cluster_id(), ours.cluster_id());
   }
   RETURN_IF_ERROR(CheckWanted(theirs, ours));
@@ -44,7 +45,7 @@ Status CheckHello(const v1::Hello& ours, const v1::Hello& theirs) {
 Result<v1::Hello> ParseHello(const Frame& frame) {
   v1::Hello hello;
   if (frame.header.kind != FrameKind::kHello || !hello.ParseFromString(frame.body)) {
-    return Fail(ErrorCode::kCorruption, "the first frame is no Hello");
+    return Fail(ErrorCode::kCorruption, "the first frame is not a Hello");
   }
   return hello;
 }
@@ -61,7 +62,7 @@ Status ParseDetail(const Frame& frame) {
   bool readable = detail.ParseFromString(frame.body);
   auto code = static_cast<ErrorCode>(frame.header.code != 0 ? frame.header.code : detail.code());
   if (code == ErrorCode::kOk) code = ErrorCode::kUnavailable;
-  return Status(code, readable ? detail.message() : "the peer's words do not parse");
+  return Status(code, readable ? detail.message() : "cannot parse the peer's error message");
 }
 
 }  // namespace cairn

@@ -40,13 +40,13 @@ bool DirectoryContains(const std::string& outer, const std::string& inner) {
 // empty: it can.
 std::string DirectoryConflict(const std::vector<std::string>& directories,
                               const std::vector<std::string>& plain) {
-  if (directories.back().empty()) return "a directory's name is empty";
+  if (directories.back().empty()) return "a directory path is empty";
   const std::string& last = plain.back();
   for (size_t i = 0; i + 1 < directories.size(); ++i) {
     const std::string& other = plain[i];
-    if (other == last) return fmt::format("'{}' is named twice", directories.back());
+    if (other == last) return fmt::format("'{}' is listed twice", directories.back());
     if (DirectoryContains(other, last) || DirectoryContains(last, other)) {
-      return fmt::format("'{}' and '{}' lie one in the other", directories[i], directories.back());
+      return fmt::format("'{}' and '{}' must not be nested", directories[i], directories.back());
     }
   }
   return "";
@@ -56,9 +56,9 @@ std::vector<std::string> ReadDirectories(ConfigReader& reader) {
   const std::vector<std::string> named = reader.Strings("directories");
   if (!reader.Has("directories")) return {};
   if (reader.Has("directory")) {
-    reader.Refuse("directories", "either 'directory' or 'directories', not both");
+    reader.Refuse("directories", "set either 'directory' or 'directories', not both");
   }
-  if (named.empty()) reader.Refuse("directories", "'directories' names no directory");
+  if (named.empty()) reader.Refuse("directories", "'directories' must not be empty");
   std::vector<std::string> directories;
   std::vector<std::string> plain;
   for (const std::string& directory : named) {
@@ -82,8 +82,8 @@ std::vector<std::string> ReadAddresses(ConfigReader& reader, const ConfigKey& ke
 Status CheckLogLevel(const std::string& text) {
   constexpr std::array kLevels = {"trace", "debug", "info", "warn", "error"};
   if (std::find(kLevels.begin(), kLevels.end(), text) != kLevels.end()) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "unknown log level '{}': one of {}", text,
-                       fmt::join(kLevels, ", "));
+  return Status::Error(ErrorCode::kInvalidArgument, "unknown log level '{}': expected one of {}",
+                       text, fmt::join(kLevels, ", "));
 }
 
 Status CheckConfigText(const ConfigKey& key, const std::string& text) {
@@ -96,8 +96,7 @@ Status CheckConfigText(const ConfigKey& key, const std::string& text) {
   }
   if (key.type == ConfigType::kLogLevel) return CheckLogLevel(text);
   if (key.type == ConfigType::kPath && text.empty()) {
-    return Status::Error(ErrorCode::kInvalidArgument, "'{}' must be a string that is not empty",
-                         key.name);
+    return Status::Error(ErrorCode::kInvalidArgument, "'{}' must be a non-empty string", key.name);
   }
   return OkStatus();
 }
@@ -239,15 +238,15 @@ Result<std::vector<Address>> HostConfig::Metaservers() const {
     ASSIGN_OR_RETURN(Address parsed, ParseAddress(entry, Find("metaservers").port));
     if (kind_ == ConfigKind::kClient && !parsed.unix_path.empty()) {
       return Fail(ErrorCode::kInvalidArgument,
-                  "{}: {} is a socket; metaservers are named by HOST[:PORT] of their gRPC", name_,
-                  entry);
+                  "{}: {} is a socket; specify each metaserver by its gRPC address, HOST[:PORT]",
+                  name_, entry);
     }
     addresses.push_back(std::move(parsed));
   }
   if (!addresses.empty()) return addresses;
   const bool inherits = kind_ == ConfigKind::kChunkserver && origin("metaservers").empty();
   return Fail(ErrorCode::kInvalidArgument,
-              "no metaservers: write metaservers = [\"HOST\", ...] into {}{}", name_,
+              "no metaservers: add metaservers = [\"HOST\", ...] to {}{}", name_,
               inherits ? " or " + DefaultConfigFile(ConfigKind::kClient) : "");
 }
 

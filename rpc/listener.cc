@@ -21,8 +21,9 @@ constexpr Duration kResolveTimeout = std::chrono::seconds(10);
 Status InUse(const std::string& name, int error) {
   const char* advice = "";
   if (error == EADDRINUSE) {
-    advice = "; stop the process that listens there ('ss -lnp' names it), or configure another "
-             "address";
+    advice =
+        "; stop the process that is using the address (see 'ss -lnp'), or configure another "
+        "address";
   } else if (error == EADDRNOTAVAIL) {
     advice = "; configure an address of this machine, or 0.0.0.0 for all of them";
   }
@@ -77,7 +78,8 @@ Status RemoveStale(const sockaddr_un& name, int type) {
   struct stat status {};
   if (stat(name.sun_path, &status) != 0) return OkStatus();
   if (!S_ISSOCK(status.st_mode)) {
-    return Status::Error(ErrorCode::kExists, "listen on {}: another file is there", name.sun_path);
+    return Status::Error(ErrorCode::kExists, "listen on {}: the path exists and is not a socket",
+                         name.sun_path);
   }
   if (SomebodyListens(name, type)) return InUse(name.sun_path, EADDRINUSE);
   if (unlink(name.sun_path) != 0) return Status::FromErrno(errno, name.sun_path);
@@ -110,7 +112,7 @@ Result<int> ListenUnix(const std::string& path, UnixKind kind) {
   const int type = kind == UnixKind::kStream ? SOCK_STREAM : SOCK_SEQPACKET;
   sockaddr_un name{};
   if (path.size() >= sizeof(name.sun_path)) {
-    return Fail(ErrorCode::kInvalidArgument, "socket path {} is over {} bytes", path,
+    return Fail(ErrorCode::kInvalidArgument, "socket path {} is longer than {} bytes", path,
                 sizeof(name.sun_path) - 1);
   }
   name.sun_family = AF_UNIX;

@@ -13,7 +13,7 @@ constexpr size_t kControlBytes = CMSG_SPACE(kMostPassedDescriptors * sizeof(int)
 
 Status Failure(int error, const char* call) {
   if (error == EAGAIN || error == EWOULDBLOCK) {
-    return Status::Error(ErrorCode::kBusy, "{}: not now", call);
+    return Status::Error(ErrorCode::kBusy, "{}: temporarily unavailable", call);
   }
   return Status::Error(ErrorCode::kUnavailable, "{}", Status::FromErrno(error, call).message());
 }
@@ -74,8 +74,8 @@ Result<Packet> ReceivePacket(int socket, size_t most) {
   if (got < 0) return Fail(Failure(errno, "receive"));
   packet.descriptors = TakeDescriptors(message);
   if ((message.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) != 0) {
-    return Fail(ErrorCode::kTooLarge, "a packet of more than {} bytes, or of many descriptors",
-                most);
+    return Fail(ErrorCode::kTooLarge,
+                "the packet exceeds {} bytes or has too many file descriptors", most);
   }
   // Nobody sends an empty one.
   if (got == 0) return Fail(ErrorCode::kUnavailable, "closed by the peer");

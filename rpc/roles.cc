@@ -15,7 +15,7 @@ constexpr size_t kLongestIdentityName = 253;
 Result<CertificateIdentity> ParseIdentityUri(std::string_view uri) {
   const size_t slash = uri.find('/', kIdentityPrefix.size());
   if (!uri.starts_with(kIdentityPrefix) || slash == std::string_view::npos) {
-    return Fail(ErrorCode::kInvalidArgument, "the form is cairn://ROLE/NAME");
+    return Fail(ErrorCode::kInvalidArgument, "expected cairn://ROLE/NAME");
   }
   ASSIGN_OR_RETURN(const v1::Role role,
                    ParseCertificateRole(uri.substr(0, slash).substr(kIdentityPrefix.size())));
@@ -47,7 +47,7 @@ Result<v1::Role> ParseCertificateRole(std::string_view text) {
     if (text == CertificateRoleName(role)) return role;
   }
   return Fail(ErrorCode::kInvalidArgument,
-              "\"{}\" is not a role; the roles are metaserver, chunkserver, client and admin",
+              "invalid role \"{}\"; the roles are metaserver, chunkserver, client and admin",
               Printable(text, kLongestIdentityName));
 }
 
@@ -75,7 +75,7 @@ Result<CertificateIdentity> ParseCertificateIdentity(const std::string& common_n
     // A mistyped role must not count as no role, because that would grant every right.
     if (!absl::StartsWithIgnoreCase(uri, "cairn:")) continue;
     if (identity.role != v1::ROLE_NONE) {
-      return Fail(ErrorCode::kUnauthenticated, "the certificate names more than one role");
+      return Fail(ErrorCode::kUnauthenticated, "the certificate specifies more than one role");
     }
     Result<CertificateIdentity> parsed = ParseIdentityUri(uri);
     if (!parsed) {

@@ -19,7 +19,8 @@ FrameCall::~FrameCall() {
   // Queues drop the work of a call that has expired. That is overload, and no fault of the server.
   const bool has_expired = FrameCall::deadline().Passed();
   SendFailure(Status::Error(has_expired ? ErrorCode::kDeadlineExceeded : ErrorCode::kInternal,
-                            "method {} was dropped unanswered", request_.header.method));
+                            "the call to method {} was dropped without a response",
+                            request_.header.method));
 }
 
 Deadline FrameCall::deadline() const {

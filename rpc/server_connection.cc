@@ -121,7 +121,7 @@ void ServerConnection::TakeFrame(Frame frame) {
     case FrameKind::kGoodbye:
       return Close();
     case FrameKind::kHello:
-      return Refuse(Status::Error(ErrorCode::kCorruption, "a second Hello"));
+      return Refuse(Status::Error(ErrorCode::kCorruption, "duplicate Hello frame"));
   }
 }
 
@@ -232,7 +232,7 @@ void ServerConnection::Send(OutgoingFrame frame) {
   bool dropped = false;
   bool cut = CutByFault(FaultOperation::kSend, dropped);
   if (dropped) return;
-  auto progress = cut ? Fail(ErrorCode::kUnavailable, "cut by a fault rule")
+  auto progress = cut ? Fail(ErrorCode::kUnavailable, "disconnected by a fault rule")
                       : writer_.Send(std::move(frame));
   if (!progress.has_value()) {
     stream_->Shutdown();  // the reading side, on its own thread, finds the end and closes
@@ -294,7 +294,7 @@ void ServerConnection::SayGoodbye(const Status& why) {
 
 void ServerConnection::EndForStop() {
   if (state_ == State::kOpen) {
-    SayGoodbye(Status::Error(ErrorCode::kUnavailable, "the server stops"));
+    SayGoodbye(Status::Error(ErrorCode::kUnavailable, "the server is shutting down"));
   }
   Close();
 }
@@ -327,7 +327,7 @@ void ServerConnection::Sweep(int seconds) {
   stuck_seconds_ = is_stuck ? stuck_seconds_ + seconds : 0;
   written_at_sweep_ = writer_.written_bytes();
   if (stuck_seconds_ > kUnsentAnswerSeconds) {
-    LOG_WARN("connection closed peer={} cause=it takes no answers", peer_.address);
+    LOG_WARN("connection closed peer={} cause=the peer is not reading responses", peer_.address);
     Close();
   }
 }

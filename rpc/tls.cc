@@ -38,7 +38,7 @@ void LogCertificateProblems(const TlsCredentials& credentials, v1::Role use) {
   }
   if (use != v1::ROLE_METASERVER) return;
   if (const Status accepted = credentials.CheckMetaserver(); !accepted.ok()) {
-    LOG_WARN("the certificate does not suit a metaserver cause={}", accepted.message());
+    LOG_WARN("the certificate is not valid for a metaserver cause={}", accepted.message());
   }
 }
 

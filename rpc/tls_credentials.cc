@@ -53,7 +53,8 @@ bool UseCredentials(SSL_CTX* context, const TlsCredentials& credentials) {
 Result<OpenSslPointer<SSL_CTX, SSL_CTX_free>> MakeContext(const SSL_METHOD* method,
                                                           const TlsCredentials& credentials) {
   OpenSslPointer<SSL_CTX, SSL_CTX_free> context(SSL_CTX_new(method));
-  if (!context) return Fail(ErrorCode::kInternal, "no TLS context: {}", TakeOpenSslReason());
+  if (!context)
+    return Fail(ErrorCode::kInternal, "cannot create a TLS context: {}", TakeOpenSslReason());
   Configure(context.get());
   if (UseCredentials(context.get(), credentials)) return context;
   return Fail(ErrorCode::kInvalidArgument, "cannot load certificate {}: {}",

@@ -206,7 +206,7 @@ class TlsStream final : public Stream {
   }
 
   static Status ClosedDuringHandshake() {
-    return Status(ErrorCode::kUnavailable, "the peer closed during the handshake");
+    return Status(ErrorCode::kUnavailable, "the peer closed the connection during the handshake");
   }
 
   Status SocketError(int error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
@@ -241,7 +241,7 @@ class TlsStream final : public Stream {
         reason == SSL_R_WRONG_VERSION_NUMBER && SSL_is_server(ssl_) == 1 && !shook_hands_;
     if (speaks_no_tls || reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
       return Status::Error(ErrorCode::kUnauthenticated,
-                           "the peer has no certificate; it needs one of the CA in {}",
+                           "the peer has no certificate; it needs one signed by the CA in {}",
                            credentials_->ca.path);
     }
     return Status::Error(ErrorCode::kUnavailable, "TLS: {}", text);
@@ -268,7 +268,7 @@ Result<std::unique_ptr<Stream>> MakeTlsStream(int descriptor, const TlsContext& 
     SSL_free(ssl);
     BIO_free(bio);
     close(descriptor);
-    return Fail(ErrorCode::kInternal, "no memory for TLS");
+    return Fail(ErrorCode::kInternal, "cannot allocate memory for TLS");
   }
   SSL_set_bio(ssl, bio, bio);  // ssl owns it now
   is_client ? SSL_set_connect_state(ssl) : SSL_set_accept_state(ssl);

@@ -35,7 +35,7 @@ Result<Payload> VerifyRead(const ReadRange& range, bool must_exist, const RawRep
   }
   std::vector<uint32_t> crcs(response.crcs().begin(), response.crcs().end());
   if (reply.payload.size() != range.length || PieceCrcs(reply.payload.bytes(), 0) != crcs) {
-    return Fail(ErrorCode::kCorruption, "chunk {}/{} does not match its checksums at {}",
+    return Fail(ErrorCode::kCorruption, "checksum mismatch in chunk {}/{} at offset {}",
                 range.chunk.inode.value, range.chunk.index, range.offset);
   }
   return reply.payload;
@@ -144,7 +144,7 @@ bool ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
   } else if (code == ErrorCode::kFenced) {
     metadata_->session().Lost(file.session());  // The next try fails with kIoError (rule L1).
   } else if (const Status map = map_->Refresh(failure.failed, file.layout(), deadline); !map.ok()) {
-    LOG_DEBUG("cluster map not fetched cause=\"{}\"", map);
+    LOG_DEBUG("could not fetch the cluster map cause=\"{}\"", map);
   }
   return true;
 }
@@ -208,7 +208,7 @@ Result<Payload> ChunkClient::Read(ChunkFile& file, uint64_t offset, size_t lengt
     Status status = bytes.error();
     if (status.code() == ErrorCode::kCorruption) {
       if (++damaged < kReadsOfDamage) continue;
-      LOG_ERROR("read fails its checksums inode={} offset={}", file.id(), offset);
+      LOG_ERROR("checksum mismatch on read inode={} offset={}", file.id(), offset);
       return Fail(ErrorCode::kIoError, "{}", status.message());
     }
     if (file.QuietSince()) return bytes;

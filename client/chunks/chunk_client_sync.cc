@@ -204,7 +204,8 @@ void ChunkClient::SyncFiles(std::vector<FileSync>& files, Deadline deadline) {
   for (FileSync& sync : files) {
     const bool is_large = sync.outcome.left.count() > kMostChunksInSync;
     is_large ? alone.push_back(&sync) : waiting.push_back(&sync);
-    sync.outcome.status = Status(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
+    sync.outcome.status =
+        Status(ErrorCode::kDeadlineExceeded, "timed out waiting for files to be synced");
   }
   for (Backoff backoff; !waiting.empty() && !deadline.Passed();) {
     const BootTime began = SystemClock().Now();
@@ -222,7 +223,8 @@ void ChunkClient::SyncFiles(std::vector<FileSync>& files, Deadline deadline) {
   }
   for (FileSync* sync : alone) {
     if (deadline.Passed()) {
-      sync->outcome.status = Status(ErrorCode::kDeadlineExceeded, "not all files are synced yet");
+      sync->outcome.status =
+          Status(ErrorCode::kDeadlineExceeded, "timed out waiting for files to be synced");
     } else {
       sync->outcome = Sync(*sync->file, std::move(sync->outcome.left), deadline.Left(), deadline);
     }

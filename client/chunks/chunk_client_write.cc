@@ -105,7 +105,8 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
         file_->NeedsReservation(write_.offset, write_.offset + write_.length);
     if (found.ok() && !was_cut && !needs_reservation) return Transmit(*std::move(target));
     scheduler_.OnFailed(load_);
-    if (was_cut) return End(Status(ErrorCode::kStaleGeneration, "the file was cut since"), {});
+    if (was_cut)
+      return End(Status(ErrorCode::kStaleGeneration, "the file was truncated after the write"), {});
     found.ok() ? End(OkStatus(), {.needs_reservation = true}) : OnFailure(found);
   }
 

@@ -18,7 +18,7 @@ constexpr Duration kLifetimeWithSlowDisk = std::chrono::seconds(30);
 Result<PgId> GroupOf(const v1::Layout& layout, const v1::Pool& pool, uint32_t index) {
   const GroupRange groups = GroupsOf(pool, layout.generation());
   if (groups.count == 0) {
-    return Fail(ErrorCode::kUnavailable, "generation {} of pool {} is not in the map",
+    return Fail(ErrorCode::kUnavailable, "generation {} of pool {} is not in the cluster map",
                 layout.generation(), layout.pool());
   }
   return LocateChunk(groups, layout.seed(), index);
@@ -28,15 +28,16 @@ Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) con
   absl::MutexLock lock(&mu_);
   auto pool = pools_.find(layout.pool());
   if (pool == pools_.end()) {
-    return Fail(ErrorCode::kUnavailable, "pool {} is not in the map", layout.pool());
+    return Fail(ErrorCode::kUnavailable, "pool {} is not in the cluster map", layout.pool());
   }
   ASSIGN_OR_RETURN(const PgId id, GroupOf(layout, pool->second, index));
   auto group = groups_.find(id.value);
   if (group == groups_.end()) {
-    return Fail(ErrorCode::kUnavailable, "placement group {} is not in the map", id);
+    return Fail(ErrorCode::kUnavailable, "placement group {} is not in the cluster map", id);
   }
   if (group->second.lost) {
-    return Fail(ErrorCode::kIoError, "placement group {} was given up: its copies are lost", id);
+    return Fail(ErrorCode::kIoError, "placement group {} was abandoned: all its replicas are lost",
+                id);
   }
   if (group->second.active.empty()) {
     return Fail(ErrorCode::kUnavailable, "no member of placement group {} is active", id);
@@ -44,7 +45,7 @@ Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) con
   const ServerId primary(group->second.active.front());
   auto server = servers_.find(primary.value);
   if (server == servers_.end()) {
-    return Fail(ErrorCode::kUnavailable, "server {} is not in the map", primary);
+    return Fail(ErrorCode::kUnavailable, "server {} is not in the cluster map", primary);
   }
   return Route{id, group->second.epoch, primary, server->second.address};
 }
@@ -130,7 +131,8 @@ Status ClusterMapCache::Refresh(BootTime moment, const v1::Layout& layout, Deadl
     absl::MutexLock lock(&mu_);
     auto free = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !fetching_; };
     if (!AwaitUntil(mu_, free, deadline)) {
-      return Status::Error(ErrorCode::kDeadlineExceeded, "the cluster map was not answered");
+      return Status::Error(ErrorCode::kDeadlineExceeded,
+                           "the request for the cluster map timed out");
     }
     if (fresh_at_ >= moment && Knows(layout)) return OkStatus();
     fetching_ = true;
@@ -162,7 +164,7 @@ Result<bool> ClusterMapCache::FetchPages(PoolId pool, Deadline deadline, const S
     Apply(page);
     if (!page.has_next()) return !resumes;
     if (deadline.Passed()) {
-      return Fail(ErrorCode::kDeadlineExceeded, "the cluster map has not come in time");
+      return Fail(ErrorCode::kDeadlineExceeded, "timed out waiting for the cluster map");
     }
     *request.mutable_after() = page.next();
   }

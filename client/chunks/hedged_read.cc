@@ -70,7 +70,7 @@ Result<RawReply> HedgedRead::Await(Deadline deadline) {
     absl::ReleasableMutexLock lock(&mu_);
     if (result_) return *result_;
     if (deadline.Passed() && Cancellation::IsThreadCancelled()) {
-      return Fail(ErrorCode::kDeadlineExceeded, "the caller is gone");
+      return Fail(ErrorCode::kDeadlineExceeded, "the calling process has exited");
     }
     const bool has_spare =
         !deadline.Passed() && std::ranges::any_of(attempts_, &Attempt::is_unasked);
@@ -121,7 +121,8 @@ void HedgedRead::Send(size_t attempt) {
   absl::ReleasableMutexLock lock(&mu_);
   const std::shared_ptr<Channel> channel = attempts_[attempt].channel.lock();
   lock.Release();
-  if (channel == nullptr) return OnReply(attempt, Fail(ErrorCode::kCancelled, "the mount ends"));
+  if (channel == nullptr)
+    return OnReply(attempt, Fail(ErrorCode::kCancelled, "the mount is shutting down"));
   channel->CallAsync(v1::CHUNK_READ, request_, {}, AttemptDeadline(deadline_, timeout_),
                      CallbackOf(attempt));
 }

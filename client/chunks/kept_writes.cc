@@ -16,7 +16,8 @@ constexpr Duration kProbeMapTimeout = std::chrono::seconds(2);
 
 void KeptWrites::Begin(PgId group, const Status& cause) {
   absl::MutexLock lock(&mu_);
-  if (groups_.empty()) LOG_WARN("writes are kept until their servers return cause=\"{}\"", cause);
+  if (groups_.empty())
+    LOG_WARN("buffering writes until their chunkservers are available cause=\"{}\"", cause);
   ++groups_[group].kept;
   cause_ = cause;
   any_ = true;
@@ -33,7 +34,7 @@ void KeptWrites::End(PgId group, bool answered) {
   }
   if (--found->second.kept == 0) groups_.erase(found);
   if (!groups_.empty()) return;
-  LOG_INFO("no more writes wait for their servers");
+  LOG_INFO("writes are no longer waiting for chunkservers");
   cause_ = OkStatus();
   any_ = false;
 }

@@ -31,7 +31,7 @@ Result<std::vector<std::string>> AskForNew(MetadataClient& metadata, SessionId s
     if (response.error().code() == ErrorCode::kUnknownSession) {
       metadata.session().Lost(session);
     }
-    LOG_DEBUG("tokens not renewed count={} cause=\"{}\"", old.size(), response.error());
+    LOG_DEBUG("could not renew tokens count={} cause=\"{}\"", old.size(), response.error());
     if (IsTransient(response.error().code())) return Fail(response.error());
     return renewed;
   }
@@ -54,7 +54,7 @@ Result<std::string> OpenAgain(MetadataClient& metadata, const ChunkFile& file, i
       metadata.ChangeKeepingId<v1::EntryResponse>(v1::METADATA_OPEN, request, file.session());
   metadata.session().Release(file.session(), file.id());
   if (entry.has_value()) return entry->token();
-  LOG_DEBUG("file not opened again inode={} cause=\"{}\"", file.id(), entry.error());
+  LOG_DEBUG("could not reopen file inode={} cause=\"{}\"", file.id(), entry.error());
   return Fail(entry.error());
 }
 

@@ -46,9 +46,10 @@ Result<LocalConnection::Opened> LocalConnection::Ask(const v1::ChunkAddress& chu
   *request.mutable_chunk() = chunk;
   // The server would end the connection. Only the token of a file with many bases is so long.
   if (request.ByteSizeLong() > kMaxLocalRequestBytes) {
-    return Fail(ErrorCode::kNotSupported, "the question is too long");
+    return Fail(ErrorCode::kNotSupported, "the local read request is too long");
   }
-  if (!request_mu_.TryLock()) return Fail(ErrorCode::kCancelled, "another thread is asking");
+  if (!request_mu_.TryLock())
+    return Fail(ErrorCode::kCancelled, "the connection is in use by another thread");
   const auto ask = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(request_mu_) -> Result<Opened> {
     ASSIGN_OR_RETURN(Packet packet, Exchange(request));
     return ParseReply(std::move(packet));
@@ -62,7 +63,7 @@ Result<Packet> LocalConnection::Exchange(const v1::OpenChunkRequest& request) {
   const Status sent = SendPacket(socket_.get(), request.SerializeAsString(), {});
   if (!sent.ok()) return Fail(ErrorCode::kUnavailable, "{}", sent.message());
   if (PollUntil(socket_.get(), POLLIN, Deadline::After(kPatience)) == 0) {
-    return Fail(ErrorCode::kDeadlineExceeded, "no answer to a request for a local read");
+    return Fail(ErrorCode::kDeadlineExceeded, "the local read request timed out");
   }
   Result<Packet> packet = ReceivePacket(socket_.get(), kMaxLocalAnswerBytes);
   if (packet.has_value()) return packet;
@@ -72,7 +73,7 @@ Result<Packet> LocalConnection::Exchange(const v1::OpenChunkRequest& request) {
 Result<LocalConnection::Opened> LocalConnection::ParseReply(Packet packet) {
   Opened opened;
   if (!opened.answer.ParseFromString(packet.bytes)) {
-    return Fail(ErrorCode::kCorruption, "an answer about a local read does not parse");
+    return Fail(ErrorCode::kCorruption, "malformed local read reply");
   }
   if (opened.answer.code() != 0) {
     const auto code = static_cast<ErrorCode>(opened.answer.code());
@@ -80,7 +81,7 @@ Result<LocalConnection::Opened> LocalConnection::ParseReply(Packet packet) {
   }
   const size_t expected = mapped_ == nullptr ? 2 : 1;
   if (packet.descriptors.size() != expected) {
-    return Fail(ErrorCode::kCorruption, "{} descriptors for a local read, not {}",
+    return Fail(ErrorCode::kCorruption, "the local read reply has {} file descriptors, expected {}",
                 packet.descriptors.size(), expected);
   }
   if (mapped_ == nullptr) {

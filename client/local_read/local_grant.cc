@@ -35,7 +35,7 @@ Result<LocalGrantPtr> LocalGrant::Make(LocalConnectionPtr connection,
   const auto blocks = static_cast<size_t>(answer.crcs_size());
   if (answer.chunk_size() != requested.chunk_size() ||
       blocks > requested.chunk_size() / kBlockSize || answer.present().size() != (blocks + 7) / 8) {
-    return Fail(ErrorCode::kCorruption, "an answer about a local read does not fit its chunk");
+    return Fail(ErrorCode::kCorruption, "the local read reply does not match its chunk");
   }
   std::shared_ptr<LocalGrant> grant(new LocalGrant());
   grant->connection_ = std::move(connection);

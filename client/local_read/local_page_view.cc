@@ -12,10 +12,11 @@ Result<std::unique_ptr<LocalPageView>> LocalPageView::Map(const Descriptor& file
   // Reading the mapping past the end of a shorter file would kill this process.
   if (fstat(file.get(), &attributes) != 0 || !S_ISREG(attributes.st_mode) ||
       static_cast<uint64_t>(attributes.st_size) < sizeof(LocalPageLayout)) {
-    return Fail(ErrorCode::kCorruption, "a page for local reads is too short");
+    return Fail(ErrorCode::kCorruption, "the shared page for local reads is too short");
   }
   void* memory = mmap(nullptr, sizeof(LocalPageLayout), PROT_READ, MAP_SHARED, file.get(), 0);
-  if (memory == MAP_FAILED) return Fail(Status::FromErrno(errno, "map a page for local reads"));
+  if (memory == MAP_FAILED)
+    return Fail(Status::FromErrno(errno, "map the shared page for local reads"));
   std::unique_ptr<LocalPageView> view(
       new LocalPageView(static_cast<const LocalPageLayout*>(memory)));
   const LocalPageLayout& page = *view->page_;
@@ -23,7 +24,8 @@ Result<std::unique_ptr<LocalPageView>> LocalPageView::Map(const Descriptor& file
       page.group_slots == kLocalGroupSlots && page.chunk_slots == kLocalChunkSlots) {
     return view;
   }
-  return Fail(ErrorCode::kCorruption, "a page for local reads of version {}", page.version);
+  return Fail(ErrorCode::kCorruption, "the shared page for local reads has unsupported version {}",
+              page.version);
 }
 
 LocalPageView::~LocalPageView() {

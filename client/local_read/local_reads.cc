@@ -133,7 +133,7 @@ LocalConnectionPtr LocalReads::ConnectionTo(const Route& route) {
   if (connection.has_value()) {
     server.connection = *std::move(connection);
   } else {
-    LOG_DEBUG("no local reads server={} cause=\"{}\"", route.server, connection.error());
+    LOG_DEBUG("local reads unavailable server={} cause=\"{}\"", route.server, connection.error());
     server.connect_after = clock_.Now() + kConnectAgain;
   }
   return server.connection;
@@ -168,7 +168,7 @@ LocalGrantPtr LocalReads::FetchGrant(const Route& route, const LocalConnectionPt
     return *grant;
   }
   if (grant.error().code() == ErrorCode::kCancelled) return nullptr;
-  LOG_DEBUG("no local read chunk={} cause=\"{}\"", IdOf(chunk), grant.error());
+  LOG_DEBUG("local read not granted chunk={} cause=\"{}\"", IdOf(chunk), grant.error());
   if (IsConnectionBroken(grant.error().code())) {
     ForgetConnection(route, *connection);
   } else {

@@ -43,12 +43,12 @@ v1::LockRequest RequestOf(const LockOwner& owner, const FileLock& lock) {
 }
 
 Status SessionLost(SessionId session) {
-  return Status::Error(ErrorCode::kIoError, "session {} was lost, and its locks", session);
+  return Status::Error(ErrorCode::kIoError, "session {} and its locks were lost", session);
 }
 
 // The code is not kCancelled, which the kernel would take for the reply to its own interrupt.
 Status MountEnds() {
-  return Status(ErrorCode::kIoError, "the mount ends");
+  return Status(ErrorCode::kIoError, "the mount is shutting down");
 }
 
 }  // namespace
@@ -168,7 +168,8 @@ Result<uint64_t> LockManager::FlockToken(const std::shared_ptr<OpenFile>& file) 
     return 0;
   }
   RETURN_IF_ERROR(reply);
-  if (!reply->has_token()) return Fail(ErrorCode::kUnimplemented, "the leader has no tokens");
+  if (!reply->has_token())
+    return Fail(ErrorCode::kUnimplemented, "the metaserver leader does not support fencing tokens");
   // A lock that has ended with its session must also end the holder's changes (rule L14).
   if (reply->token() == 0) metadata_->session().CheckSoon();
   return reply->token();
@@ -203,7 +204,7 @@ void LockManager::Await(uint64_t wait, const std::shared_ptr<OpenFile>& file, co
   // replies.
   if (lost) Enqueue(wait);
   if (decided) {
-    const Status interrupted(ErrorCode::kCancelled, "a signal has interrupted the wait");
+    const Status interrupted(ErrorCode::kCancelled, "interrupted by a signal");
     if (Cancellation::IsThreadCancelled()) return (void)decided(interrupted);
     (void)decided(lost ? reply.error() : MountEnds());
     return;
@@ -327,7 +328,7 @@ void LockManager::FailInterruptedWaits() {
     }
   }
   for (const Decided& decided : interrupted) {
-    (void)decided(Status(ErrorCode::kCancelled, "interrupted, and no metaserver answers"));
+    (void)decided(Status(ErrorCode::kCancelled, "interrupted while no metaserver was responding"));
   }
 }
 
@@ -384,7 +385,7 @@ void LockManager::ReleaseWithRetry(MetadataClient& metadata, const LockOwner& ow
   }
   const Status status = Release(metadata, owner, 0, FileLock().last);
   if (IsTransient(status.code())) {
-    LOG_WARN("lock of a closed file not let go, tried again inode={} error={}", owner.inode,
+    LOG_WARN("could not release the lock on a closed file, retrying inode={} error={}", owner.inode,
              status);
     ReleaseLater(owner);
   }

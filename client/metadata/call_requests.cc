@@ -17,7 +17,7 @@ Result<PreparedCall> PrepareCall(const v1::Caller& caller, const CallOrigin& ori
                                  std::string_view bytes) {
   const auto request = std::make_shared<Request>();
   if (!request->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return Fail(ErrorCode::kInvalidArgument, "the request does not parse as {}",
+    return Fail(ErrorCode::kInvalidArgument, "cannot parse the request as {}",
                 request->GetTypeName());
   }
   request->DiscardUnknownFields();  // A later release may have one that names another file.
@@ -83,7 +83,7 @@ Result<PreparedCall> PrepareFileCall(v1::Method method, const v1::Caller& caller
   for (const FileCall& call : kFileCalls) {
     if (call.method == method) return call.prepare(caller, origin, bytes);
   }
-  return Fail(ErrorCode::kUnimplemented, "this mount does not make the call {}",
+  return Fail(ErrorCode::kUnimplemented, "this mount does not support method {}",
               static_cast<int>(method));
 }
 
@@ -92,7 +92,7 @@ Result<v1::TransactRequest> PrepareTransaction(const v1::Caller& caller,
                                                std::string_view bytes) {
   v1::TransactRequest request;
   if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return Fail(ErrorCode::kInvalidArgument, "the request does not parse as a transaction");
+    return Fail(ErrorCode::kInvalidArgument, "cannot parse the request as a transaction");
   }
   request.DiscardUnknownFields();  // A later release may have one that names another file.
   request.clear_id();

@@ -37,7 +37,7 @@ bool ConnectFailures::NoteLocked(const std::string& server, const Status& outcom
   if (outcome.ok()) {
     const auto ended = failures_.find(server);
     if (ended == failures_.end()) return false;
-    LOG_INFO("server can be reached again address={}", server);
+    LOG_INFO("server is reachable again address={}", server);
     const bool lasted = ended->second.lasts;
     failures_.erase(ended);
     return lasted;
@@ -49,7 +49,7 @@ bool ConnectFailures::NoteLocked(const std::string& server, const Status& outcom
   record.last = now;
   record.cause = CauseOf(outcome, server);
   if (fresh) {
-    LOG_WARN("server cannot be reached address={} cause=\"{}\"", server, record.cause);
+    LOG_WARN("server is unreachable address={} cause=\"{}\"", server, record.cause);
     record.since = began;
   }
   return !std::exchange(record.lasts, now - record.since >= kLasts) && record.lasts;

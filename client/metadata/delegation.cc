@@ -109,8 +109,8 @@ void Delegation::PublishHalt() {
   if (halted_.exchange(state_.halted()) == state_.halted()) return;
   if (state_.halted()) {
     LOG_ERROR(
-        "changes were lost with a session, so all further ones fail with EIO; check what was "
-        "lost, then run `cairn resume MOUNTPOINT` or mount again");
+        "changes were lost with a session, so further changes fail with EIO; check what was lost, "
+        "then run `cairn resume MOUNTPOINT` or unmount and mount again");
   } else {
     LOG_INFO("changes are accepted again");
   }
@@ -339,7 +339,7 @@ Status Delegation::CheckLoss(InodeId inode, SessionId opened_under) {
   FollowSession();
   if (!lost_inodes_.contains(inode)) return OkStatus();
   if (opened_under == SessionId() || opened_under == state_.session()) lost_inodes_.erase(inode);
-  return Status::Error(ErrorCode::kIoError, "changes of inode {} were lost with a session", inode);
+  return Status::Error(ErrorCode::kIoError, "changes to inode {} were lost with a session", inode);
 }
 
 uint64_t Delegation::losses() const {
@@ -392,7 +392,8 @@ void Delegation::SendUntilAnswered(v1::CommitChangesRequest request, uint64_t ep
     }
     if (reply) session_->file_clock().Saw(FromTime(reply->now()));
     if (reply && reply->differing_inode() != 0) {
-      LOG_ERROR("the metaserver computed another outcome inode={}", reply->differing_inode());
+      LOG_ERROR("the metaserver's result for a queued change differs from this mount's inode={}",
+                reply->differing_inode());
       cache_->DropEntries();
     }
     if (OnBatchAnswer(reply, epoch)) return;

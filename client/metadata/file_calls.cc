@@ -72,7 +72,7 @@ Result<std::string> FileCalls::Change(v1::Method method, const Message& request,
     const bool may_have_run = error.code() == ErrorCode::kNotFound ||
                               error.code() == ErrorCode::kExists || IsTransient(error.code());
     if (!is_repeated || !may_have_run) return Fail(error);
-    return Fail(ErrorCode::kOutcomeUnknown, "an earlier try may have succeeded: {}",
+    return Fail(ErrorCode::kOutcomeUnknown, "an earlier attempt may have succeeded: {}",
                 error.message());
   }
 }

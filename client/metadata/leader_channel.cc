@@ -108,7 +108,7 @@ LeaderChannel::Answer LeaderChannel::Call(v1::Method method,
     if (on_trouble_) on_trouble_();
     ChannelPointer next = Next(channel, code == ErrorCode::kNotLeader, retry, deadline);
     if (next == nullptr) {
-      return {Fail(ErrorCode::kDeadlineExceeded, "no metaserver answered in time; {}: {}",
+      return {Fail(ErrorCode::kDeadlineExceeded, "no metaserver responded in time; {}: {}",
                    channel->address().ToString(), reply.error().message()),
               repeated};
     }
@@ -138,11 +138,11 @@ Result<RawReply> LeaderChannel::TrySlowLeader(const ChannelPointer& channel, v1:
   for (Duration wait = kLeaderSilenceTimeout;;) {
     if (std::optional<Result<RawReply>> reply = answer->Await(wait)) return *std::move(reply);
     if (deadline.Passed() && Cancellation::IsThreadCancelled()) {
-      return Fail(ErrorCode::kDeadlineExceeded, "the caller is gone");
+      return Fail(ErrorCode::kDeadlineExceeded, "the calling process has exited");
     }
     const ChannelPointer leader = FindLeader(channel->address(), /*answered=*/false, deadline);
     if (leader != nullptr && leader != channel) {
-      return Fail(ErrorCode::kUnavailable, "it is silent and does not lead");
+      return Fail(ErrorCode::kUnavailable, "the metaserver is unresponsive and is not the leader");
     }
     wait = leader == nullptr ? kMaxLeaderBackoff : kLeaderSilenceTimeout;
   }

@@ -76,7 +76,7 @@ bool LossLog::Add(InodeId inode, const Status& error, bool told) {
   if (numbers_.size() >= capacity_ && !numbers_.contains(inode)) {
     inode = InodeId();
     loss.ancestry = {inode};
-    loss.path = "further files that only the log names";
+    loss.path = "additional files (see the mount's log)";
   }
   const uint64_t earlier = std::exchange(numbers_[inode], ++newest_);
   losses_.erase(earlier);

@@ -129,7 +129,7 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
     if (status.code() == ErrorCode::kUnknownSession) {
       session_->Lost(session);
       if (repeated) {
-        return Fail(ErrorCode::kIoError, "session {} was lost while a change was under way",
+        return Fail(ErrorCode::kIoError, "session {} was lost while a change was in progress",
                     session);
       }
     } else if (status.code() != ErrorCode::kBusy || !backoff.Sleep(deadline)) {

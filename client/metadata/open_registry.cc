@@ -29,8 +29,7 @@ Status OpenRegistry::Begin(InodeId inode, Deadline deadline) {
     return !closing_.contains(inode) && !closing_alone_.contains(inode);
   };
   if (!AwaitUntil(mu_, settled, deadline)) {
-    return Status::Error(ErrorCode::kDeadlineExceeded, "closing inode {} is not answered",
-                         inode.value);
+    return Status::Error(ErrorCode::kDeadlineExceeded, "timed out closing inode {}", inode.value);
   }
   Hold& hold = holds_[inode];
   ++hold.count;

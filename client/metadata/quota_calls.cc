@@ -42,7 +42,7 @@ Result<Charge> SpendAllowance(MetadataClient& metadata, const QuotaNeed& need, D
   Session& session = metadata.session();
   Allowances& allowances = session.allowances();
   ASSIGN_OR_RETURN(QuotaIds quotas, FetchQuotas(metadata, need, deadline));
-  Status cause(ErrorCode::kBusy, "its allowances keep being recalled");
+  Status cause(ErrorCode::kBusy, "its quota allowances were recalled repeatedly");
   // A removed file counts for its owner until the leader has heard that it is closed.
   bool may_free_space = session.HasPendingCloses();
   for (Backoff backoff; !deadline.Passed();) {

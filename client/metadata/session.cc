@@ -68,7 +68,7 @@ void Session::Stop(Deadline deadline) {
   Status closed = internal::StatusOf(
       leader_->Fetch<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, request, deadline));
   // A session that stays open is harmless: it expires after a while.
-  if (!closed.ok()) LOG_WARN("session not closed session={} cause=\"{}\"", last, closed);
+  if (!closed.ok()) LOG_WARN("could not close session session={} cause=\"{}\"", last, closed);
 }
 
 SessionId Session::Current() const {
@@ -105,7 +105,7 @@ Status Session::OpenAgain(Deadline deadline, SessionId known) {
     absl::MutexLock lock(&mu_);
     auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !opening_; };
     if (!AwaitUntil(mu_, alone, deadline)) {
-      return Status::Error(ErrorCode::kDeadlineExceeded, "opening the session takes too long");
+      return Status::Error(ErrorCode::kDeadlineExceeded, "timed out opening the session");
     }
     if (current_ != known) return OkStatus();  // Another thread has opened it meanwhile.
     opening_ = true;
@@ -140,7 +140,8 @@ Status Session::SendOpen(Deadline deadline) {
   leases_->DropReadLeases();
   KernelInvalidator* kernel = leases_->kernel();
   if (kernel != nullptr && !kernel->AwaitNamesExpired(InodeId(), deadline)) {
-    return Status(ErrorCode::kDeadlineExceeded, "the kernel still caches names");
+    return Status(ErrorCode::kDeadlineExceeded,
+                  "timed out invalidating the kernel's directory entry cache");
   }
   if (Current() != SessionId{}) {
     // The leader releases unlinked files that are not in this list, so their changes go first.
@@ -152,13 +153,14 @@ Status Session::SendOpen(Deadline deadline) {
       v1::OpenSessionResponse response,
       FetchAndSyncClock<v1::OpenSessionResponse>(v1::METADATA_OPEN_SESSION, request, deadline));
   if (const std::string ours = cluster_id(); !ours.empty() && ours != response.cluster_id()) {
-    return Status::Error(ErrorCode::kWrongCluster,
-                         "the metaservers now hold cluster {}, not {}: mount again",
-                         response.cluster_id(), ours);
+    return Status::Error(
+        ErrorCode::kWrongCluster,
+        "the metaservers now belong to cluster {}, not {}: unmount and mount again",
+        response.cluster_id(), ours);
   }
   SessionId opened(response.session());
   if (opened == SessionId{}) {
-    return Status::Error(ErrorCode::kCorruption, "the metaserver gave session 0");
+    return Status::Error(ErrorCode::kCorruption, "the metaserver returned invalid session ID 0");
   }
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response.near_full());
   if (const SessionId old = Current(); old != opened) Lost(old);  // It has ended unnoticed.
@@ -253,7 +255,7 @@ Status Session::ReportOpens(InodeId inode, Deadline deadline) {
   };
   const auto ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return stopping_ || done(); };
   if (AwaitUntil(mu_, ended, deadline) && done()) return OkStatus();
-  return Status(ErrorCode::kDeadlineExceeded, "no metaserver takes the report of open files");
+  return Status(ErrorCode::kDeadlineExceeded, "timed out reporting open files to the metaserver");
 }
 
 void Session::FlushCloses(Deadline deadline) {
@@ -324,7 +326,8 @@ bool Session::UpdateActivity() {
 void Session::EnsureForLosses(Deadline deadline) {
   if (!losses_.NextReport(/*at_once=*/false)) return;
   const Result<SessionId> session = Ensure(deadline);
-  if (!session) LOG_DEBUG("no session to report a loss cause=\"{}\"", session.error());
+  if (!session)
+    LOG_DEBUG("could not open a session to report lost writes cause=\"{}\"", session.error());
 }
 
 // An earlier report may be unanswered, and the session may turn out to be lost.
@@ -332,7 +335,9 @@ void Session::ReportLastLosses(Deadline deadline) {
   constexpr int kMaxRenewals = 3;
   for (int renewals = 0; losses_.NextReport(/*at_once=*/true); ++renewals) {
     if (renewals == kMaxRenewals || deadline.Passed()) {
-      LOG_ERROR("the cluster has not recorded the last losses, so only this log has them");
+      LOG_ERROR(
+          "could not report the latest lost writes to the cluster; they are recorded only in this "
+          "log");
       return;
     }
     EnsureForLosses(deadline);
@@ -354,7 +359,8 @@ bool Session::Renew() {
     }
   }
   if (delegation_->halted()) {
-    request.add_troubles("it has lost changes and refuses further ones until `cairn resume`");
+    request.add_troubles(
+        "it has lost changes and rejects further changes until `cairn resume` is run");
   }
   const WriteDelay delay = options_.write_delay();
   request.set_keeps_writes(delay != WriteDelay::kNone);

@@ -39,7 +39,8 @@ void OnReply(FramesInFlight& all, FileWriter& file, uint64_t offset, const Statu
   --all.count;
   all.outcome.needs_reservation |= ack.needs_reservation;
   if (ack.needs_reservation) {
-    all.Fail(offset, Status::Error(ErrorCode::kBusy, "inode {} was cut meanwhile", file.id()));
+    all.Fail(offset,
+             Status::Error(ErrorCode::kBusy, "inode {} was truncated concurrently", file.id()));
   } else if (!status.ok()) {
     all.Fail(offset, status);
   }

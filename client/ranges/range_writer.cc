@@ -161,8 +161,8 @@ Result<RangeOutcome> RangeWriter::SendFilling(FileWriter& file, const Filling& f
   Parts parts = PartsOf(filling, size);
   const bool hole = filling.fill == Fill::FILL_HOLE;
   if (!hole && parts.blocks.end > limit) {
-    return Fail(ErrorCode::kFileTooBig, "inode {} cannot reach byte {}", file.id(),
-                parts.blocks.end);
+    return Fail(ErrorCode::kFileTooBig, "inode {}: offset {} exceeds the maximum file size",
+                file.id(), parts.blocks.end);
   }
   parts.blocks.end = std::min(parts.blocks.end, limit);
   if (!hole) RETURN_IF_ERROR(file.ReserveRange(parts.blocks.begin, parts.blocks.end));
@@ -202,7 +202,8 @@ Result<uint64_t> RangeWriter::Copy(FileWriter& file, const Copying& copying) {
   const auto copy = [&]() -> Status {
     const uint64_t end = copying.offset + copying.length;
     if (end > MaxFileSize(file.chunk_size())) {
-      return Status::Error(ErrorCode::kFileTooBig, "inode {} cannot reach byte {}", file.id(), end);
+      return Status::Error(ErrorCode::kFileTooBig,
+                           "inode {}: offset {} exceeds the maximum file size", file.id(), end);
     }
     CopyFrames frames(holes_, copying, source.chunk_size(), file.chunk_size(),
                       file.CommittedChunks());

@@ -23,7 +23,7 @@ Result<uint64_t> HoleFinder::NextData(ReadableFile& file, uint64_t offset) const
   for (;;) {
     const KnownExtents known = file.ExtentsFrom(offset);
     if (offset >= known.size) {
-      return Fail(ErrorCode::kBeyondEnd, "no data of inode {} behind {}", file.id(), offset);
+      return Fail(ErrorCode::kBeyondEnd, "inode {} has no data after offset {}", file.id(), offset);
     }
     if (known.buffered && known.buffered->first <= offset) return offset;
     const uint64_t buffered = known.buffered ? known.buffered->first : known.size;
@@ -40,7 +40,7 @@ Result<uint64_t> HoleFinder::NextHole(ReadableFile& file, uint64_t offset, uint6
   for (bool first = true;; first = false) {
     const KnownExtents known = file.ExtentsFrom(offset);
     if (offset >= known.size && first) {
-      return Fail(ErrorCode::kBeyondEnd, "inode {} ends before {}", file.id(), offset);
+      return Fail(ErrorCode::kBeyondEnd, "inode {} ends before offset {}", file.id(), offset);
     }
     if (offset >= known.size) return known.size;
     if (offset >= limit) return offset;

@@ -50,7 +50,7 @@ Result<Peeked> PeekChannel::AskAny(v1::PeekRequest& request, Deadline deadline) 
   }
   const std::vector<Address> members = leader_.MemberAddresses();
   const size_t first = preferred_;
-  Status failure(ErrorCode::kDeadlineExceeded, "no metaserver has answered in time");
+  Status failure(ErrorCode::kDeadlineExceeded, "no metaserver responded in time");
   bool is_one_slow = false;
   for (size_t turn = first; turn < first + members.size() && !deadline.Passed(); ++turn) {
     Result<Peeked> peeked = Ask(members[turn % members.size()], request, deadline);

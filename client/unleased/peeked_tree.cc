@@ -24,7 +24,7 @@ uint32_t MillisecondsOf(Duration time) {
 }
 
 Status NotFrozen() {
-  return {ErrorCode::kWouldBlock, "it is not frozen"};
+  return {ErrorCode::kWouldBlock, "the directory tree is not frozen"};
 }
 
 }  // namespace
@@ -34,7 +34,8 @@ Status PeekedTree::CheckClusterServes() {
   Status confirmed = internal::StatusOf(parts_.leader.Fetch<v1::ConfirmResponse>(
       v1::METADATA_CONFIRM, v1::ConfirmRequest(), Deadline::After(parts_.options.timeout)));
   if (confirmed.ok() || IsTransient(confirmed.code())) return confirmed;
-  return Status::Error(confirmed.code(), "a mount that lags needs cluster version 3: {}",
+  return Status::Error(confirmed.code(),
+                       "bounded or eventual consistency requires cluster version 3: {}",
                        confirmed.message());
 }
 
@@ -123,14 +124,14 @@ Result<PeekedTree::Answer> PeekedTree::Fetch(v1::PeekRequest request, Deadline d
         return Fail(may_lag() ? peeked.error() : NotFrozen());
       if (!SurelyCovers(InodeId(request.inode()))) return Fail(NotFrozen());
       if (backoff.Sleep(deadline)) continue;
-      return Fail(ErrorCode::kDeadlineExceeded, "no metaserver has answered in time: {}",
+      return Fail(ErrorCode::kDeadlineExceeded, "no metaserver responded in time: {}",
                   peeked.error().message());
     }
     if (may_lag()) RaiseIndex(peeked->response.index());
     if (!peeked->response.has_entry()) {
       if (!may_lag()) return Fail(NotFrozen());
       cache_.Erase(InodeId(request.inode()));
-      return Fail(ErrorCode::kStaleHandle, "inode {} is gone", request.inode());
+      return Fail(ErrorCode::kStaleHandle, "inode {} no longer exists", request.inode());
     }
     const Stamp stamp = StampOf(*peeked);
     if (stamp.IsValid()) {
@@ -141,7 +142,9 @@ Result<PeekedTree::Answer> PeekedTree::Fetch(v1::PeekRequest request, Deadline d
       return Fail(Status(static_cast<ErrorCode>(code), refusal.message()));
     }
     if (!may_lag()) return Fail(NotFrozen());
-    if (deadline.Passed()) return Fail(ErrorCode::kDeadlineExceeded, "all answers come too late");
+    if (deadline.Passed())
+      return Fail(ErrorCode::kDeadlineExceeded,
+                  "every metaserver reply had expired by the time it arrived");
   }
 }
 
@@ -219,7 +222,7 @@ Status PeekedTree::Hold(InodeId inode, const v1::Caller& opener, bool is_held) {
   // The kernel looks the name up again, and must then find what has taken the file's place.
   RaiseIndex(peeked->response.index());
   cache_.Erase(inode);
-  return Status::Error(ErrorCode::kStaleHandle, "inode {} is gone", inode);
+  return Status::Error(ErrorCode::kStaleHandle, "inode {} no longer exists", inode);
 }
 
 }  // namespace cairn::client

@@ -51,7 +51,7 @@ Result<Entry> UnleasedNames::Lookup(const Identity& who, InodeId parent, std::st
   const std::optional<PeekedName> known = tree_.cache().FindName(parent, name);
   if (known && known->stamp.IsValid()) {
     RETURN_IF_ERROR(CheckAccess(who, parent, kMayExecute));
-    if (known->child == InodeId()) return Fail(ErrorCode::kNotFound, "no such name");
+    if (known->child == InodeId()) return Fail(ErrorCode::kNotFound, "no such file or directory");
     const PeekedPtr child = tree_.cache().Find(known->child);
     if (child != nullptr && child->stamp.IsValid()) return EntryOfPeeked(*child, known->stamp);
   }
@@ -65,7 +65,7 @@ Result<Entry> UnleasedNames::FetchEntry(const Identity& who, InodeId parent,
   request.set_name(std::string(name));
   request.set_wants_contents(true);
   ASSIGN_OR_RETURN(const PeekedTree::Answer answer, tree_.Fetch(std::move(request)));
-  if (answer.child == nullptr) return Fail(ErrorCode::kNotFound, "no such name");
+  if (answer.child == nullptr) return Fail(ErrorCode::kNotFound, "no such file or directory");
   return EntryOfPeeked(*answer.child, answer.stamp);
 }
 
@@ -83,7 +83,7 @@ Status UnleasedNames::CheckAccess(const Identity& who, InodeId inode, uint32_t m
 Result<std::string> UnleasedNames::ReadSymlink(InodeId inode) {
   ASSIGN_OR_RETURN(PeekedPtr link, tree_.Find(inode));
   if (!S_ISLNK(link->entry.attributes().mode())) {
-    return Fail(ErrorCode::kInvalidArgument, "inode {} is no symbolic link", inode);
+    return Fail(ErrorCode::kInvalidArgument, "inode {} is not a symbolic link", inode);
   }
   if (link->entry.symlink_target().empty()) {
     ASSIGN_OR_RETURN(link, tree_.Fetch(PeekAs({}, inode)).map(&PeekedTree::Answer::inode));
@@ -119,7 +119,7 @@ Result<std::string> UnleasedNames::GetXattr(const Identity& who, InodeId inode,
   RETURN_IF_ERROR(CheckXattr(found->entry.attributes(), ToCaller(who), name, XattrUse::kRead));
   const std::optional<std::string> value = XattrIn(found->entry.attributes(), name);
   if (value && !value->empty()) return *value;
-  if (value) return Fail(ErrorCode::kNoData, "{} of inode {}", name, inode);
+  if (value) return Fail(ErrorCode::kNoData, "attribute {} of inode {}", name, inode);
   v1::PeekRequest request = PeekAs(who, inode);
   request.set_xattr(std::string(name));
   ASSIGN_OR_RETURN(const PeekedTree::Answer answer, tree_.Fetch(std::move(request)));

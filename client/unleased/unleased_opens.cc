@@ -20,7 +20,7 @@ constexpr Duration kBackgroundLeaseTimeout = std::chrono::seconds(2);
 constexpr Duration kLongestMapPeek = std::chrono::seconds(2);
 
 Status HasThawed() {
-  return {ErrorCode::kWouldBlock, "its tree has thawed"};
+  return {ErrorCode::kWouldBlock, "the directory tree has been thawed"};
 }
 
 }  // namespace
@@ -257,7 +257,7 @@ void UnleasedOpens::BeforeShowing(InodeId inode) {
 Result<Entry> UnleasedOpens::AttributesAfterRemoval(InodeId inode) {
   const std::vector<HandlePtr> handles = HandlesOf(inode);
   const PeekedPtr last = handles.empty() ? nullptr : handles.front()->shared->AfterRemoval();
-  if (last == nullptr) return Fail(ErrorCode::kStaleHandle, "inode {} is gone", inode);
+  if (last == nullptr) return Fail(ErrorCode::kStaleHandle, "inode {} no longer exists", inode);
   Entry entry = EntryOfPeeked(*last, Stamp());
   entry.attributes.st_nlink = 0;
   return entry;
@@ -266,7 +266,8 @@ Result<Entry> UnleasedOpens::AttributesAfterRemoval(InodeId inode) {
 // ---- Getting a lease ----
 
 Result<OpenFilePtr> UnleasedOpens::Lease(Handle& handle, Duration timeout) {
-  if (parts_.tree.may_lag()) return Fail(ErrorCode::kReadOnly, "the mount takes no leases");
+  if (parts_.tree.may_lag())
+    return Fail(ErrorCode::kReadOnly, "a mount with bounded or eventual consistency is read-only");
   const absl::MutexLock lock(&handle.mu);
   if (handle.is_released) return Fail(ErrorCode::kStaleHandle, "the file was closed");
   if (handle.leased == nullptr) {

@@ -113,7 +113,7 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
     const bool counts = !kind.writeback && !kind.overwrites && allowances.any();
     if (admitted.ok() && counts && !charges_.TryCharge(bytes, allowances, quota_charge)) {
       need = charges_.NeedOf(bytes);
-      admitted = Status(ErrorCode::kQuotaExceeded, "no allowance");
+      admitted = Status(ErrorCode::kQuotaExceeded, "no quota allowance available");
     }
     if (!admitted.ok()) {
       offset = assumed;
@@ -210,7 +210,8 @@ Status FileWriter::Admit(uint64_t& offset, WriteKind kind, size_t length, BootTi
   if (kind.append) offset = contents_.Size();
   const uint64_t limit = MaxFileSize(contents_.chunk_size());
   if (offset <= limit && length <= limit - offset) return OkStatus();
-  return Status::Error(ErrorCode::kFileTooBig, "inode {} cannot reach byte {}", id(), offset);
+  return Status::Error(ErrorCode::kFileTooBig, "inode {}: offset {} exceeds the maximum file size",
+                       id(), offset);
 }
 
 // This runs under the lock, so a recall that has downgraded the lease sees every admitted write.
@@ -220,7 +221,7 @@ bool FileWriter::HasLeaseAt(uint64_t version) const {
 
 Status FileWriter::CheckLease() const {
   if (HasLeaseAt(contents_.attributes().version())) return OkStatus();
-  return Status::Error(ErrorCode::kWouldBlock, "no lease to write inode {}", id());
+  return Status::Error(ErrorCode::kWouldBlock, "no write lease on inode {}", id());
 }
 
 bool FileWriter::HasLease() const {
@@ -267,7 +268,8 @@ Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> eno
       return OkStatus();
     }
   } while (backoff.Sleep(deadline));
-  return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is written by others", id());
+  return Status::Error(ErrorCode::kDeadlineExceeded,
+                       "timed out waiting for other mounts that are writing to inode {}", id());
 }
 
 void FileWriter::AcceptWriteback(bool accept) {

@@ -37,13 +37,16 @@ Status FileWriter::TimedOut(std::string_view what) const {
   const Status outage = context_.chunks->kept().cause();
   return Status::Error(
       ErrorCode::kDeadlineExceeded, "inode {}: {}{}{}", id(), what,
-      outage.ok() ? "" : "; writes are kept for servers that are away or full: ", outage.message());
+      outage.ok() ? "" : "; writes are buffered for servers that are offline or full: ",
+      outage.message());
 }
 
 Status FileWriter::TimedOutUnstored() const {
-  if (intent_.has_waiting()) return TimedOut("no metaserver has reserved its chunks yet");
-  if (contents_.buffer().in_flight() == 0) return TimedOut("its writes are not stored yet");
-  return TimedOut("the chunkservers have not stored its writes yet");
+  if (intent_.has_waiting())
+    return TimedOut("timed out waiting for a metaserver to reserve chunks");
+  if (contents_.buffer().in_flight() == 0)
+    return TimedOut("timed out waiting for writes to be stored");
+  return TimedOut("timed out waiting for the chunkservers to store writes");
 }
 
 bool FileWriter::ServersAreAway() const {
@@ -83,7 +86,7 @@ Status FileWriter::FlushForRecall() {
   ++waiters_;
   const bool committed = AwaitUntil(mu_, done, Deadline::After(context_.background_timeout));
   --waiters_;
-  return committed ? OkStatus() : TimedOut("its writes are not committed yet");
+  return committed ? OkStatus() : TimedOut("timed out waiting for writes to be committed");
 }
 
 // Without the write lease no recall would bring the commit about before another mount looks.
@@ -168,14 +171,14 @@ Status FileWriter::AwaitCommittedUntil(uint64_t write, Deadline deadline) {
   --waiters_;
   if (committed) return OkStatus();
   if (!rounds_.IsAcknowledged(write)) return TimedOutUnstored();
-  return TimedOut("no metaserver has committed its writes yet");
+  return TimedOut("timed out waiting for a metaserver to commit writes");
 }
 
 Result<FileWriter::SyncSnapshot> FileWriter::SnapshotForSync(Deadline deadline) const {
   absl::MutexLock lock(&mu_);
   const auto no_fsync = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !syncs_.is_syncing(); };
   if (!no_fsync() && !AwaitUntil(mu_, no_fsync, deadline)) {
-    return Fail(TimedOut("its fsync has not ended"));
+    return Fail(TimedOut("fsync timed out"));
   }
   const bool wanted = !references_.unlinked() && syncs_.pending().HasOwnWrites();
   return SyncSnapshot{wanted ? syncs_.pending() : UnsyncedChunks(), syncs_.acknowledgements()};
@@ -218,7 +221,7 @@ Status FileWriter::FlushAll(const std::vector<std::shared_ptr<FileWriter>>& file
     };
     file.HurryReservation();
     if (!AwaitUntil(file.mu_, ended, deadline)) {
-      return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is not flushed", file.id());
+      return Status::Error(ErrorCode::kDeadlineExceeded, "timed out flushing inode {}", file.id());
     }
     const bool lost = file.errors_.count() != started.errors;
     if (first_failure.ok()) first_failure = lost ? file.errors_.last() : file.commits_.error();
@@ -233,7 +236,8 @@ Status FileWriter::WithWritesPaused(const std::function<Status()>& change) {
     absl::MutexLock lock(&mu_);
     const auto alone = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !admission_.paused(); };
     if (!progress_.Await(mu_, alone)) {
-      return Status::Error(ErrorCode::kDeadlineExceeded, "inode {} is being cut", id());
+      return Status::Error(ErrorCode::kDeadlineExceeded,
+                           "timed out waiting for inode {} to be truncated", id());
     }
     admission_.Pause();
   }
@@ -264,8 +268,7 @@ Status FileWriter::WithCommitsPaused(bool sets_modify_time, const std::function<
     };
     if (!progress_.Await(mu_, quiet)) {
       commits_.Resume();
-      return Status::Error(ErrorCode::kDeadlineExceeded, "a commit of inode {} is not answered",
-                           id());
+      return Status::Error(ErrorCode::kDeadlineExceeded, "timed out committing inode {}", id());
     }
     superseded = sets_modify_time && commits_.DropModifyTime();
     newest = rounds_.newest();

@@ -79,7 +79,7 @@ void FileWriter::FailPromotion(const Status& cause) {
   if (cause.code() == ErrorCode::kStaleGeneration) return RebaseInlineWrites(cause.code());
   if (IsOutage(cause.code()) && !abandoned()) return PostponePromotion(cause);
   if (!abandoned()) {
-    LOG_ERROR("small file not moved into chunks inode={} cause=\"{}\"", id(), cause);
+    LOG_ERROR("could not move small file into chunks inode={} cause=\"{}\"", id(), cause);
   }
   std::vector<Segment> refused;
   {
@@ -97,7 +97,7 @@ void FileWriter::FailPromotion(const Status& cause) {
 
 // The timer begins the promotion anew, and the frames go on waiting for it.
 void FileWriter::PostponePromotion(const Status& cause) {
-  LOG_WARN("small file not moved into chunks yet inode={} cause=\"{}\"", id(), cause);
+  LOG_WARN("could not move small file into chunks yet inode={} cause=\"{}\"", id(), cause);
   {
     absl::MutexLock lock(&mu_);
     intent_.CommitAnswered(/*accepted=*/false);

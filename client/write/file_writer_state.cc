@@ -213,8 +213,7 @@ void FileWriter::BeginIntentToTell() {
   if (entry) {
     Revalidate(*entry);
   } else if (entry.error().code() != ErrorCode::kStaleHandle) {
-    LOG_WARN("the feed may not tell of a file as written inode={} cause=\"{}\"", id(),
-             entry.error());
+    LOG_WARN("the change feed may miss a written event inode={} cause=\"{}\"", id(), entry.error());
   }
   RemoveHandle();
 }

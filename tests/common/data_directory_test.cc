@@ -115,7 +115,7 @@ TEST_F(DataDirectoryTest, OneWhoseDiskFailedIsRefusedWithTheCause) {
     ASSERT_THAT(opened, StatusIs(ErrorCode::kDiskFailed));
     EXPECT_THAT(opened.error().message(), HasSubstr("sync chunk 5"));
     EXPECT_THAT(opened.error().message(), HasSubstr("cairn disk readmit"));
-    EXPECT_THAT(opened.error().message(), HasSubstr("Do not empty it"));
+    EXPECT_THAT(opened.error().message(), HasSubstr("Do not erase it"));
   }
 }
 

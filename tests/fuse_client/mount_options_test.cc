@@ -202,7 +202,7 @@ TEST_F(WhoMountsTest, AUsersMountIsForThatUserUnlessRootHasAllowedMore) {
   std::ofstream(conf_) << "#user_allow_other\n";
   WordsOf(1000, "allow_other");
   EXPECT_EQ(status_.code(), ErrorCode::kPermission);
-  EXPECT_THAT(status_.message(), HasSubstr("'user_allow_other' into " + conf_));
+  EXPECT_THAT(status_.message(), HasSubstr("'user_allow_other' to " + conf_));
   std::ofstream(conf_) << "mount_max = 9\n user_allow_other\n";
   EXPECT_THAT(WordsOf(1000, "allow_other"), ElementsAre("allow_other"));
   EXPECT_TRUE(status_.ok());

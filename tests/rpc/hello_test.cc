@@ -50,7 +50,7 @@ TEST(HelloTest, WhoIsWantedMustBeWhoIsThere) {
     EXPECT_EQ(CheckHello(caller, server).code(), ErrorCode::kUnavailable) << other;
   }
   EXPECT_EQ(CheckHello(caller, server).message(),
-            "server 3 is wanted, but server 5 listens here");
+            "expected server 3, but server 5 is listening at this address");
 }
 
 TEST(HelloTest, WordsThatAreNotUtf8StillArriveWithTheirCode) {

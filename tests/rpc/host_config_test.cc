@@ -69,11 +69,11 @@ TEST_F(HostConfigTest, CommandsPreferTheAdminCertificateAndMountsTheClientOne) {
 }
 
 TEST_F(HostConfigTest, ABadValueIsNamedWithItsPlace) {
-  EXPECT_EQ(Refusal("listen = 'a:x'"), "f:1:10: bad port in address 'a:x'");
-  EXPECT_EQ(Refusal("metaservers = ['a', 'b,c']"), "f:1:21: bad address 'b,c'");
-  EXPECT_EQ(Refusal("directory = ''"), "f:1:13: 'directory' must be a string that is not empty");
+  EXPECT_EQ(Refusal("listen = 'a:x'"), "f:1:10: invalid port in address 'a:x'");
+  EXPECT_EQ(Refusal("metaservers = ['a', 'b,c']"), "f:1:21: invalid address 'b,c'");
+  EXPECT_EQ(Refusal("directory = ''"), "f:1:13: 'directory' must be a non-empty string");
   EXPECT_EQ(Refusal("log.level = 'loud'"),
-            "f:1:13: unknown log level 'loud': one of trace, debug, info, warn, error");
+            "f:1:13: unknown log level 'loud': expected one of trace, debug, info, warn, error");
   EXPECT_EQ(Refusal("[log]\nrack = 'r'"),
             "f:2:1: unknown key 'log.rack': move 'rack' above the first [table]");
 }

@@ -179,7 +179,8 @@ TEST_F(TlsTest, AClientThatHasGivenUpCostsNoKeyExchange) {
   ASSERT_EQ(shutdown(pair[0], SHUT_WR), 0);
 
   EXPECT_EQ((*server)->Handshake().state, IoState::kFailed);
-  EXPECT_THAT((*server)->error().message(), HasSubstr("closed during the handshake"));
+  EXPECT_THAT((*server)->error().message(),
+              HasSubstr("closed the connection during the handshake"));
   constexpr ssize_t kAlertBytes = 7;
   std::array<char, 4096> answer{};
   EXPECT_LE(read(pair[0], answer.data(), answer.size()), kAlertBytes);

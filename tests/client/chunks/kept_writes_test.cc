@@ -215,7 +215,7 @@ TEST_F(KeptWritesTest, AGroupThatIsAwayAndFillsTheBufferStopsNoOtherGroup) {
   cluster_.chunks().SetGroup(group_of(stuck), 1, /*primary=*/99);
   ASSERT_TRUE(Write(stuck, 0, Pattern(1U << 20)).ok());
   const Status refused = Write(stuck, 0, "more");
-  EXPECT_THAT(refused.message(), HasSubstr("servers that are away"));
+  EXPECT_THAT(refused.message(), HasSubstr("servers that are offline"));
   for (uint64_t i = 0; i < 20; ++i)
     ASSERT_TRUE(Write(sound, i * kFileBytes, Pattern(kFileBytes)).ok());
   EXPECT_TRUE(mount_->Flush(sound).ok());
