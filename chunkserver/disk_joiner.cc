@@ -48,7 +48,7 @@ Status DiskJoiner::RaiseIncarnation(Incarnation at_least, v1::JoinRequest& reque
   RETURN_IF_ERROR(directory_.OfferStamp());
   RETURN_IF_ERROR(directory_.RaiseIncarnation(at_least));
   request.set_incarnation(directory_.incarnation().value);
-  return Status::Error(ErrorCode::kBusy, "the disk joins again as incarnation {}", at_least);
+  return Status::Error(ErrorCode::kBusy, "the disk is rejoining as incarnation {}", at_least);
 }
 
 Status DiskJoiner::Join(v1::JoinRequest& request, v1::JoinResponse& response) {
@@ -130,7 +130,7 @@ void DiskJoiner::RenewInBackground(const v1::JoinRequest& joined) {
   absl::MutexLock lock(&mu_);
   if (!renewed.ok() && joined_ && (!renewal_failed_ || last_attempt_ >= next_warning_)) {
     LOG_WARN(
-        "the stamp of a disk cannot be replaced yet, so an older image of it may go unnoticed "
+        "cannot renew the disk stamp yet; a rollback to an older image may go undetected "
         "directory={} reason={}",
         directory_.path(), renewed);
     next_warning_ = last_attempt_ + kRenewalWarningPeriod;

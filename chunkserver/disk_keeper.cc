@@ -182,10 +182,11 @@ void DiskKeeper::NoteClosed(const Status& cause) {
     if (std::exchange(cause_, cause).code() == cause.code()) return;
   }
   if (cause.code() == ErrorCode::kShortage) {
-    LOG_WARN("a disk pauses, and comes back by itself directory={} reason={}", directory_,
-             cause.message());
+    LOG_WARN(
+        "disk paused by a resource shortage; it will resume automatically directory={} reason={}",
+        directory_, cause.message());
   } else {
-    LOG_ERROR("a disk is out of use directory={} reason={}", directory_, cause);
+    LOG_ERROR("disk is out of service directory={} reason={}", directory_, cause);
   }
 }
 
@@ -282,7 +283,7 @@ void DiskKeeper::OpenDisk() {
   absl::MutexLock lock(&mu_);
   disk_ = *std::move(disk);
   if (has_ended_) return;
-  if (!opening_) LOG_INFO("a disk is back in use directory={}", directory_);
+  if (!opening_) LOG_INFO("disk is back in service directory={}", directory_);
   cause_ = OkStatus();
   was_open_ = true;
   if (started_) disk_->Start();

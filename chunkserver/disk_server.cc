@@ -154,7 +154,7 @@ void LocalDisk::OpenPage() {
   if (around_.config->unix_socket.empty()) return;
   auto page = LocalPage::Make(LocalPagePath(around_.config->unix_socket, directory_->disk_uuid()));
   if (!page.has_value()) {
-    LOG_WARN("clients of this host do not read by themselves reason={}", page.error());
+    LOG_WARN("direct local reads are disabled reason={}", page.error());
     return;
   }
   page_ = *std::move(page);
@@ -226,8 +226,7 @@ DiskVerdict LocalDisk::End(const Status& failure) {
   // disks, they are not to go with it, and the failure is recorded when it can be.
   if (verdict.cause.code() == ErrorCode::kDiskFailed && !verdict.recorded.ok() &&
       around_.config->directories.size() == 1) {
-    LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}",
-              verdict.recorded);
+    LOG_ERROR("cannot record the disk failure; shutting down reason={}", verdict.recorded);
     std::_Exit(EXIT_FAILURE);
   }
   return verdict;
@@ -243,7 +242,8 @@ void LocalDisk::KeepBallast(const DiskSpace& space, uint64_t writable_bytes) {
   const bool is_short = IsShortage(kept.code());
   next_ballast_ = is_short ? std::optional(Deadline::After(kBallastRetryTime)) : std::nullopt;
   if (!is_short && !kept.ok()) {
-    LOG_WARN("no room is kept for a start on a full disk directory={} reason={}", path_, kept);
+    LOG_WARN("cannot reserve space for starting on a full disk directory={} reason={}", path_,
+             kept);
   }
 }
 
@@ -293,7 +293,8 @@ Status LocalDisk::SendJoin(v1::JoinRequest& request, v1::JoinResponse& response,
   if (status.ok()) held_back_reason_.clear();
   if (status.code() != ErrorCode::kWouldBlock) return status;
   if (std::exchange(held_back_reason_, status.message()) != status.message()) {
-    LOG_WARN("the cluster holds a disk back directory={} reason={}", path_, status.message());
+    LOG_WARN("disk is not yet allowed to join the cluster directory={} reason={}", path_,
+             status.message());
     if (held_back) held_back();
   }
   return Status(ErrorCode::kBusy, status.message());
@@ -311,8 +312,10 @@ Status LocalDisk::Joined(const std::string& cluster_id, ServerId server) {
 
 void LocalDisk::JoinRestore(const std::string& cluster_id) {
   if (!directory_->has_identity() || directory_->identity().cluster_id == cluster_id) return;
-  LOG_WARN("joining a restored cluster, no chunk changes before it is confirmed directory={}",
-           path_);
+  LOG_WARN(
+      "joining a restored cluster; chunks are not modified until the restore is confirmed "
+      "directory={}",
+      path_);
   absl::MutexLock lock(&restore_mu_);
   provisional_cluster_ = cluster_id;
 }
@@ -328,10 +331,10 @@ bool LocalDisk::HandOverToRestore() {
   if (cluster_id.empty()) return true;
   if (const Status changed = directory_->ChangeCluster(cluster_id); !changed.ok()) {
     if (hand_over_warned_.exchange(true)) return false;
-    LOG_ERROR("a disk cannot take the new cluster id directory={} reason={}", path_, changed);
+    LOG_ERROR("cannot write the new cluster id to the disk directory={} reason={}", path_, changed);
     return false;
   }
-  LOG_INFO("disk handed over to the restored cluster directory={} cluster={}", path_, cluster_id);
+  LOG_INFO("disk reassigned to the restored cluster directory={} cluster={}", path_, cluster_id);
   absl::MutexLock lock(&restore_mu_);
   provisional_cluster_.clear();
   return true;
@@ -411,13 +414,14 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
       answer.provisional() ? OkStatus() : directory_->RaiseFormat(answer.cluster_version());
   if (raised.ok()) raised = FollowDirectoryFormat();
   if (!raised.ok() && !format_warned_.exchange(true)) {
-    LOG_WARN("the format of a disk cannot be raised yet directory={} reason={}", path_, raised);
+    LOG_WARN("cannot upgrade the disk format yet directory={} reason={}", path_, raised);
   }
   if (!answer.provisional() && !HandOverToRestore()) return false;
   if (!answer.provisional() && directory_->format() >= kFaultRecordsClusterVersion &&
       !spare_tried_.exchange(true)) {
     const Status kept = KeepSpareIdentity(*around_.files, path_);
-    if (!kept.ok()) LOG_WARN("a disk has no spare identity directory={} reason={}", path_, kept);
+    if (!kept.ok())
+      LOG_WARN("cannot save a backup of the disk identity directory={} reason={}", path_, kept);
   }
   joiner_->Heard(answer);
   replication_->parts().disk.space().SetHasRoomElsewhere(answer.has_room_elsewhere());

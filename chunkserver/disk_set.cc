@@ -49,7 +49,8 @@ DiskSet::DiskSet(Disks disks) : disks_(KnownFirst(std::move(disks))) {
 
 Result<FrameService> DiskSet::Choose(const v1::Hello& peer) const {
   if (disks_.size() > 1 && peer.wanted_server() == 0 && MovesData(peer)) {
-    return Fail(ErrorCode::kUnavailable, "{} disks listen here, and which is wanted is not said",
+    return Fail(ErrorCode::kUnavailable,
+                "this address serves {} disks, and the request does not specify one",
                 disks_.size());
   }
   std::string here;
@@ -59,8 +60,8 @@ Result<FrameService> DiskSet::Choose(const v1::Hello& peer) const {
     if (disk->refused() || !disk->is_open() || disk->id() == ServerId()) continue;
     here += fmt::format("{}{}", here.empty() ? "" : ", ", disk->id());
   }
-  return Fail(ErrorCode::kUnavailable, "server {} is wanted, but here is only: {}",
-              peer.wanted_server(), here.empty() ? "nobody of the cluster" : here);
+  return Fail(ErrorCode::kUnavailable, "the request is for server {}, but this address serves: {}",
+              peer.wanted_server(), here.empty() ? "no cluster member" : here);
 }
 
 size_t DiskSet::LaneOf(const DiskServer& disk) const {
@@ -136,7 +137,8 @@ void DiskSet::JoinOthers(ServerId chunkserver) {
 }
 
 void DiskSet::Refused(size_t disk, const Status& reason) {
-  LOG_ERROR("the cluster refuses a disk directory={} reason={}", disks_[disk]->directory(), reason);
+  LOG_ERROR("disk rejected by the cluster directory={} reason={}", disks_[disk]->directory(),
+            reason);
   {
     absl::MutexLock lock(&mu_);
     if (first_reason_.ok()) first_reason_ = reason;
@@ -175,7 +177,7 @@ Status DiskSet::Close() {
   for (const auto& disk : disks_) {
     const Status closed = hung_.Close(*disk);
     if (closed.ok()) continue;
-    LOG_ERROR("a disk is not left in order directory={} reason={}", disk->directory(), closed);
+    LOG_ERROR("disk was not closed cleanly directory={} reason={}", disk->directory(), closed);
     if (first.ok()) first = closed;
   }
   return first;

@@ -137,8 +137,8 @@ Duration DiskWatch::HungFor() {
   const Duration age = calls_.Look();
   const bool hangs = age >= kDiskHangsAfter;
   const bool hung_before = hangs_.exchange(hangs);
-  if (hangs && !hung_before) LOG_ERROR("a disk does not answer directory={}", directory_);
-  if (hung_before && !hangs) LOG_INFO("a disk answers again directory={}", directory_);
+  if (hangs && !hung_before) LOG_ERROR("disk is unresponsive directory={}", directory_);
+  if (hung_before && !hangs) LOG_INFO("disk is responding again directory={}", directory_);
   return hangs ? age : Duration::zero();
 }
 
@@ -146,7 +146,7 @@ void DiskWatch::Probe() {
   if (flushed_.exchange(false)) return;
   // An error is an answer too. The store judges the errors of its own calls.
   const Status status = Watched(calls_, [this] { return WriteProbe(probed_, directory_); });
-  if (!status.ok()) LOG_DEBUG("a probe failed directory={} reason={}", directory_, status);
+  if (!status.ok()) LOG_DEBUG("disk probe failed directory={} reason={}", directory_, status);
 }
 
 void DiskWatch::StartProbes() {

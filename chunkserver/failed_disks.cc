@@ -39,7 +39,7 @@ uint64_t CountDamagedSideFiles(FileSystem& files, const std::string& directory) 
   uint64_t count = 0;
   const Result<IdentityFile> spare = LoadIdentityFile(files, SpareDirectory(directory));
   if (!spare.has_value() && spare.error().code() != ErrorCode::kNotFound) {
-    LOG_WARN("a damaged spare identity will be replaced reason={}", spare.error());
+    LOG_WARN("replacing a corrupt backup of the disk identity reason={}", spare.error());
     ++count;
   }
   const auto mark = LoadFile(files, fmt::format("{}/index/{}", directory, kSyncedMarkName));

@@ -59,7 +59,7 @@ Result<v1::HeartbeatsResponse::Answer> HeartbeatBatcher::SendInBatch(
   AwaitUntil(mu_, [&] { return batch->reply.has_value(); }, deadline);
   const bool has_reply = batch->reply.has_value();
   mu_.Unlock();
-  if (!has_reply) return Fail(ErrorCode::kDeadlineExceeded, "the heartbeats were not answered");
+  if (!has_reply) return Fail(ErrorCode::kDeadlineExceeded, "the heartbeats timed out");
   // The reply stays as it is from here on.
   const Result<v1::HeartbeatsResponse>& reply = batch->reply.value();
   RETURN_IF_ERROR(reply);

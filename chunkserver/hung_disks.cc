@@ -42,7 +42,7 @@ bool HungDisks::Run(const DiskServer& disk, std::function<void()> step) {
 Status HungDisks::Close(DiskServer& disk) {
   const auto closed = std::make_shared<Status>();
   if (Run(disk, [&disk, closed] { *closed = disk.Close(); })) return *closed;
-  return Status::Error(ErrorCode::kUnavailable, "the disk of {} does not answer", disk.directory());
+  return Status::Error(ErrorCode::kUnavailable, "the disk at {} is unresponsive", disk.directory());
 }
 
 }  // namespace cairn

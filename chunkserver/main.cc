@@ -46,7 +46,7 @@ Status Run(const std::string& config_file, ServiceNotifier& notifier) {
   Status reason;
   ASSIGN_OR_RETURN(const std::unique_ptr<Chunkserver> server,
                    Chunkserver::Start(config, [&](const Status& status) {
-                     LOG_ERROR("the cluster refuses this server reason={}", status);
+                     LOG_ERROR("chunkserver rejected by the cluster reason={}", status);
                      reason = status;
                      refused = true;
                      kill(getpid(), SIGTERM);

@@ -93,7 +93,7 @@ Result<v1::HeartbeatResponse> MetaserverCalls::HeartbeatByFrames(
   }
   auto reply = batcher_.Send(leader, request, deadline);
   if (reply.has_value()) return reply;
-  LOG_DEBUG("a heartbeat is sent again by gRPC reason={}", reply.error());
+  LOG_DEBUG("retrying the heartbeat over gRPC reason={}", reply.error());
   absl::MutexLock lock(&mu_);
   if (deadline.Passed()) finder_.Hangs(grpc_of_leader, SystemClock().Now());
   return reply;

@@ -134,7 +134,7 @@ class LocalChunkserver final : public Chunkserver {
 LocalChunkserver::~LocalChunkserver() {
   StopServing();
   if (!door_abandoned_ && (disks_ == nullptr || !disks_->has_abandoned())) return;
-  LOG_ERROR("chunkserver ends without waiting for a disk that does not answer");
+  LOG_ERROR("chunkserver exiting without waiting for an unresponsive disk");
   std::_Exit(EXIT_FAILURE);
 }
 
@@ -217,7 +217,7 @@ void LocalChunkserver::OpenDoor() {
   if (door.has_value()) {
     door_ = *std::move(door);
   } else {
-    LOG_WARN("clients of this host do not read by themselves reason={}", door.error());
+    LOG_WARN("direct local reads are disabled reason={}", door.error());
   }
 }
 
@@ -253,7 +253,7 @@ Status LocalChunkserver::Open(std::function<void(const Status&)> refused) {
   disks_->Join(FramesEndpoint(), std::move(refused));
   WarnOfUnknownNames(config_);
   const Address address{config_.listen.host, server_->port(), ""};
-  LOG_INFO("chunkserver listens address={} socket={} disks={}", address.ToString(),
+  LOG_INFO("chunkserver listening address={} socket={} disks={}", address.ToString(),
            config_.unix_socket, disks_->size());
   return OkStatus();
 }
@@ -278,7 +278,7 @@ void LocalChunkserver::StopServing() {
 }
 
 Status LocalChunkserver::Stop() {
-  LOG_INFO("chunkserver stops");
+  LOG_INFO("chunkserver stopping");
   StopServing();
   RETURN_IF_ERROR(disks_->Close());
   LOG_INFO("chunkserver stopped");

@@ -44,7 +44,8 @@ void LogIfClone(const raft::Message& reply, const PeerIdentity& peer) {
   if (greeting == nullptr || reply.to != reply.from || greeting->greeter == greeting->process) {
     return;
   }
-  LogRefusal(fmt::format("a copy of this metaserver runs peer={}", WithoutPort(peer.address)));
+  LogRefusal(
+      fmt::format("a clone of this metaserver is running peer={}", WithoutPort(peer.address)));
 }
 
 }  // namespace
@@ -85,7 +86,7 @@ void FrameTransport::SetMembers(const raft::Membership& membership) {
     if (const std::optional<Address> target = address_of_(address)) {
       channel = channels_.Get(*target);
     } else {
-      LOG_WARN("the address of a metaserver does not parse server={}", id);
+      LOG_WARN("invalid metaserver address server={}", id);
     }
     {
       absl::MutexLock peer_lock(&peer->mu);
@@ -187,7 +188,7 @@ void FrameTransport::Answered(Peer& peer, const Result<RawReply>& reply) {
   } else if (reply.error().code() == ErrorCode::kNotFound) {
     node_->NoteStranger(peer.id);
   } else if (reply.error().code() == ErrorCode::kPermission) {
-    LogRefusal(fmt::format("another metaserver refuses this one server={} cause={}", peer.id,
+    LogRefusal(fmt::format("rejected by another metaserver server={} cause={}", peer.id,
                            reply.error().message()));
   }
   absl::MutexLock lock(&mu_);
@@ -233,7 +234,8 @@ void RegisterRaftService(Dispatcher& dispatcher, RaftNode& node,
           return call.Fail(accepted);
         }
         if (!IsMetaserver(call.peer()) || call.peer().hello.server() != proto.from()) {
-          return call.Fail(Status(ErrorCode::kPermission, "not a message of that metaserver"));
+          return call.Fail(
+              Status(ErrorCode::kPermission, "the message is not from the connected metaserver"));
         }
         Result<raft::Message> message = FromProto(proto);
         if (!message) return call.Fail(message.error());

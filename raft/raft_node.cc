@@ -21,20 +21,19 @@ constexpr Duration kSnapshotLife = std::chrono::minutes(1);
 constexpr Duration kStrangerFor = std::chrono::seconds(10);
 std::string TroubleOf(const raft::CoreStatus& core) {
   if (core.conflict && core.conflict->kind == raft::Conflict::Kind::kClone) {
-    return "it runs on a copy of the directory of the metaserver that listens at its address: stop "
-           "this one";
+    return "its data directory is a clone of that of the metaserver listening at its address; stop "
+           "the clone";
   }
   if (core.conflict) {
     return fmt::format(
-        "the metaservers have committed different changes, as metaserver {} shows, so some were "
-        "started from old images. Keep all directories, and see 'Old images and clones' in the "
-        "manual",
+        "the committed log conflicts with that of metaserver {}, so some metaservers were started "
+        "from old images. Keep all directories, and see 'Old images and clones' in the manual",
         core.conflict->other);
   }
   // A member that cannot tell how much it has lost is whole again only under a later leader.
   if (core.recovering) {
-    return "its log was damaged; lost entries are being fetched. If that does not end, run 'cairn "
-           "meta transfer-leader'";
+    return "its log was corrupt; lost entries are being fetched. If this does not finish, run "
+           "'cairn meta transfer-leader'";
   }
   if (core.lacks_committed) return "it lacks changes that another metaserver has committed";
   return "";
@@ -108,9 +107,9 @@ void RaftNode::Propose(std::string command, Done done) {
     } else if (!failure_.ok()) {
       refused = failure_;
     } else if (command.size() > log_format::kMaxCommandBytes) {
-      refused = Status::Error(ErrorCode::kTooLarge, "a command of {} bytes", command.size());
+      refused = Status::Error(ErrorCode::kTooLarge, "command too large: {} bytes", command.size());
     } else if (core_ == nullptr) {
-      refused = Status(ErrorCode::kNotLeader, "this metaserver is in no group yet");
+      refused = Status(ErrorCode::kNotLeader, "this metaserver has not joined a group yet");
     } else {
       const Result<LogIndex> index = core_->Propose(std::move(command), Now());
       if (index) pending_.push_back({*index, core_->LeadingTerm(), std::move(done)});
@@ -154,13 +153,13 @@ void RaftNode::HandleRequest(raft::Message message, Reply reply) {
     absl::MutexLock lock(&mu_);
     const bool votes = std::holds_alternative<raft::VoteRequest>(message.body);
     if (core_ == nullptr || stopping_ || !failure_.ok()) {
-      refused = Status(ErrorCode::kUnavailable, "this metaserver is in no group");
+      refused = Status(ErrorCode::kUnavailable, "this metaserver has not joined a group");
     } else if (message.to != self_) {
       refused = Status::Error(ErrorCode::kWrongCluster, "this is metaserver {}, not {}", self_,
                               message.to);
     } else if (votes && leading_term_ != Term() && !members_.Contains(message.from)) {
-      refused = Status::Error(ErrorCode::kNotFound, "metaserver {} is not in the group any more",
-                              message.from);
+      refused = Status::Error(ErrorCode::kNotFound,
+                              "metaserver {} is no longer a member of the group", message.from);
     } else {
       message.tag = ++last_tag_;
       requests_.emplace(message.tag, OpenRequest{std::move(reply), Now()});
@@ -191,13 +190,15 @@ void RaftNode::HandleReply(const raft::Message& message) {
 
 void RaftNode::NoteStranger(ServerId by) {
   absl::MutexLock lock(&mu_);
-  if (!stranger_since_) LOG_WARN("metaserver {} says this one is not in the group any more", by);
+  if (!stranger_since_)
+    LOG_WARN("metaserver {} reports that this one is no longer a member of the group", by);
   stranger_since_ = Now();
 }
 
 void RaftNode::SupplySnapshot(const raft::SnapshotWanted& wanted) {
   Result<raft::SnapshotPiece> piece = sender_.PieceFor(wanted);
-  if (!piece) LOG_WARN("no snapshot for server={} reason={}", wanted.peer, piece.error());
+  if (!piece)
+    LOG_WARN("cannot send a Raft snapshot server={} reason={}", wanted.peer, piece.error());
   Work work;
   {
     absl::MutexLock lock(&mu_);
@@ -246,7 +247,8 @@ RaftNode::Work RaftNode::Collect() {
   if (core_->LeadingTerm() != Term()) StartApplying();
   NoteLeadership(work);
   if (core_->InConflict() && !std::exchange(conflict_logged_, true)) {
-    LOG_ERROR("this metaserver takes no part in its group: {}", TroubleOf(core_->Describe()));
+    LOG_ERROR("this metaserver has stopped participating in its group: {}",
+              TroubleOf(core_->Describe()));
   }
   work.failure = core_->failure();
   return work;
@@ -305,7 +307,7 @@ void RaftNode::NoteLeadership(Work& work) {
   if (leading == leading_term_) return;
   if (leading != Term()) LOG_INFO("elected leader term={}", leading);
   if (leading_term_ != Term()) {
-    LOG_INFO("leads no more term={}", leading_term_);
+    LOG_INFO("no longer the leader term={}", leading_term_);
     serving_term_ = 0;
     for (Pending& pending : pending_) work.lost.push_back(std::move(pending.done));
     pending_.clear();
@@ -320,14 +322,14 @@ void RaftNode::Finish(Work work) {
   for (auto& [reply, message] : work.replies) reply(std::move(message));
   for (auto& [done, leads] : work.reads) done(leads);
   for (Done& done : work.lost) {
-    done(Fail(ErrorCode::kUnavailable, "leadership was lost while the change was under way"));
+    done(Fail(ErrorCode::kUnavailable, "leadership was lost while the change was in progress"));
   }
   if (!work.failure.ok()) StopBecause(work.failure);
 }
 
 Status RaftNode::ProposeMembership(raft::Members voters, raft::Members learners) {
   Work work;
-  Status status(ErrorCode::kNotLeader, "this metaserver is in no group");
+  Status status(ErrorCode::kNotLeader, "this metaserver has not joined a group");
   {
     absl::MutexLock lock(&mu_);
     if (core_ == nullptr || stopping_ || !failure_.ok()) return status;
@@ -341,7 +343,7 @@ Status RaftNode::ProposeMembership(raft::Members voters, raft::Members learners)
 
 Status RaftNode::TransferLeadership(ServerId target) {
   Work work;
-  Status status(ErrorCode::kNotLeader, "this metaserver is in no group");
+  Status status(ErrorCode::kNotLeader, "this metaserver has not joined a group");
   {
     absl::MutexLock lock(&mu_);
     if (core_ == nullptr || stopping_ || !failure_.ok()) return status;

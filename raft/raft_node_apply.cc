@@ -89,7 +89,7 @@ void RaftNode::InstallSnapshot(const raft::SnapshotPoint& point) {
 
 // On the disk thread. The file goes first: it may be what fills the disk.
 void RaftNode::RefuseSnapshot(const raft::SnapshotPoint& point, const Status& reason) {
-  LOG_WARN("a snapshot is fetched again index={} reason={}", point.index, reason);
+  LOG_WARN("fetching the Raft snapshot again index={} reason={}", point.index, reason);
   const Status removed = RemoveSnapshotFile(options_.directory, *options_.files);
   if (!removed.ok()) return StopBecause(removed);
   absl::MutexLock lock(&mu_);

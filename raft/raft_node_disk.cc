@@ -21,7 +21,7 @@ void RaftNode::Write(const raft::WriteBatch& batch) {
   // The hard state first, both on disk, before anyone hears of either (rules M1, M4).
   const Status status = storage_->Write(batch.hard_state, batch.entries);
   if (!status.ok()) return NotWritten(batch, status);
-  if (std::exchange(disk_full_, false)) LOG_INFO("the log's disk has room again");
+  if (std::exchange(disk_full_, false)) LOG_INFO("the Raft log disk has free space again");
   Work work;
   {
     absl::MutexLock lock(&mu_);
@@ -48,7 +48,7 @@ void RaftNode::NotWritten(const raft::WriteBatch& batch, const Status& cause) {
     if (core_->LeadingTerm() != Term()) (void)core_->TransferLeadership(ServerId(), Now());
     work = Collect();
   }
-  if (!std::exchange(disk_full_, true)) LOG_WARN("the log's disk is full error={}", cause);
+  if (!std::exchange(disk_full_, true)) LOG_WARN("the Raft log disk is full error={}", cause);
   segments_left_ = 0;
   CompactWhenDue();
   for (Done& done : refused) done(Fail(cause));
@@ -56,12 +56,13 @@ void RaftNode::NotWritten(const raft::WriteBatch& batch, const Status& cause) {
 }
 
 void RaftNode::ForgetLost() {
-  LOG_INFO("what the log had lost is back");
+  LOG_INFO("lost log entries recovered");
   const Status status = storage_->ForgetLost();
   if (status.ok()) return;
   if (status.code() != ErrorCode::kNoSpace) return StopBecause(status);
-  LOG_WARN("that nothing is lost any more is not noted, the next start asks again error={}",
-           status);
+  LOG_WARN(
+      "cannot record that log recovery finished; it will be repeated at the next start error={}",
+      status);
 }
 
 // For members that were away. On a disk that is nearly full the room is needed more by those who
@@ -86,7 +87,8 @@ void RaftNode::CompactWhenDue() {
     if (durable) {
       disk_.Submit([this, index = *durable] { Compact(index); });
     } else if (durable.error().code() == ErrorCode::kNoSpace) {
-      LOG_WARN("log not compacted, it grows until there is room error={}", durable.error());
+      LOG_WARN("cannot compact the log; it will grow until space is freed error={}",
+               durable.error());
       disk_.Submit([this] { compacting_ = false; });
     } else {
       StopBecause(durable.error());
@@ -119,16 +121,17 @@ void RaftNode::Compact(LogIndex durable) {
   segments_left_ = storage_->segment_count();
   if (status.ok()) return;
   if (status.code() != ErrorCode::kNoSpace) return StopBecause(status);
-  LOG_WARN("log not compacted, it grows until there is room error={}", status);
+  LOG_WARN("cannot compact the log; it will grow until space is freed error={}", status);
 }
 
 Status RaftNode::StorePiece(const raft::SnapshotPiece& piece) {
   if (piece.offset == 0) {
-    LOG_INFO("a snapshot is coming index={}", piece.point.index);
+    LOG_INFO("receiving a Raft snapshot index={}", piece.point.index);
     incoming_ =
         std::make_unique<IncomingSnapshot>(options_.directory, *options_.files, piece.point);
   }
-  if (incoming_ == nullptr) return Status(ErrorCode::kCorruption, "a piece without a beginning");
+  if (incoming_ == nullptr)
+    return Status(ErrorCode::kCorruption, "received part of a snapshot without its beginning");
   return incoming_->Take(piece.offset, piece.data, piece.last);
 }
 
@@ -152,7 +155,7 @@ void RaftNode::TakePiece(const raft::SnapshotPiece& piece,
     return apply_.Submit([this, point = piece.point] { InstallSnapshot(point); });
   }
   if (status.code() == ErrorCode::kDiskFailed) return StopBecause(status);
-  LOG_WARN("a snapshot is fetched again index={} reason={}", piece.point.index, status);
+  LOG_WARN("fetching the Raft snapshot again index={} reason={}", piece.point.index, status);
   absl::MutexLock lock(&mu_);
   core_->SnapshotRefused(Now());
 }

@@ -28,10 +28,10 @@ Status RaftNode::InstallLeftSnapshot() {
     point = (*reader)->point();
   }
   if (point.index <= machine_.Applied().index) return OkStatus();
-  LOG_INFO("a snapshot that was being installed is installed again index={}", point.index);
+  LOG_INFO("restarting an interrupted snapshot installation index={}", point.index);
   const Status installed = InstallFile(point);
   if (!CanBeFetchedAgain(installed)) return installed;
-  LOG_WARN("a snapshot is fetched again index={} reason={}", point.index, installed);
+  LOG_WARN("fetching the Raft snapshot again index={} reason={}", point.index, installed);
   return RemoveSnapshotFile(options_.directory, *options_.files);
 }
 
@@ -83,7 +83,7 @@ void RaftNode::MakeCore() {
   core.seed = MixBits(static_cast<uint64_t>(Now().count()));
   core_ = std::make_unique<raft::Core>(core, storage_->MakeStartState(applied),
                                        static_cast<raft::LogReader&>(*this), Now());
-  LOG_INFO("metaserver is in a group self={} members=\"{}\" applied={} last={}", self_,
+  LOG_INFO("metaserver group membership loaded self={} members=\"{}\" applied={} last={}", self_,
            ToString(applied.membership), applied.index, storage_->last_index());
 }
 

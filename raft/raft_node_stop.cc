@@ -17,7 +17,7 @@ void RaftNode::StopBecause(const Status& cause) {
     failure_ = failure;
     waiting = TakeWaiting();
   }
-  LOG_ERROR("metadata log failed, this metaserver does nothing any more cause={}", cause);
+  LOG_ERROR("metadata log failed; this metaserver is out of service cause={}", cause);
   if (options_.on_failed) options_.on_failed(cause);
   LetGo(std::move(waiting), failure);
 }
@@ -37,7 +37,7 @@ void RaftNode::LeaveOffice(Deadline deadline) {
   const Status begun = TransferLeadership(ServerId());
   if (begun.code() == ErrorCode::kNotLeader) return;
   if (!begun.ok() && begun.code() != ErrorCode::kBusy) {
-    LOG_INFO("leadership is not handed over reason={}", begun);
+    LOG_INFO("cannot transfer leadership reason={}", begun);
     return;
   }
   absl::MutexLock lock(&mu_);
@@ -46,7 +46,7 @@ void RaftNode::LeaveOffice(Deadline deadline) {
     return (leading_term_ == Term() && core_->leader() != ServerId()) || !failure_.ok();
   };
   if (!AwaitUntil(mu_, absl::Condition(&left), deadline)) {
-    LOG_WARN("nobody took leadership over in time");
+    LOG_WARN("leadership transfer timed out");
   }
 }
 

@@ -78,7 +78,7 @@ struct BodyToProto {
 
 Result<raft::AppendRequest> AppendFrom(const v1::RaftAppendRequest& proto, uint64_t term) {
   if (!IsPossible(proto.previous_index())) {
-    return Fail(ErrorCode::kCorruption, "entries behind {}", proto.previous_index());
+    return Fail(ErrorCode::kCorruption, "invalid previous log index {}", proto.previous_index());
   }
   raft::AppendRequest body;
   body.previous_index = LogIndex(proto.previous_index());
@@ -91,7 +91,7 @@ Result<raft::AppendRequest> AppendFrom(const v1::RaftAppendRequest& proto, uint6
     if (one.term() < entry.term.value || one.term() > term ||
         one.kind() > static_cast<uint32_t>(EntryKind::kMembership) ||
         one.command().size() > log_format::kMaxCommandBytes) {
-      return Fail(ErrorCode::kCorruption, "entry {} of term {}, kind {} and {} bytes",
+      return Fail(ErrorCode::kCorruption, "invalid entry {} (term {}, kind {}, {} bytes)",
                   entry.index.value + 1, one.term(), one.kind(), one.command().size());
     }
     entry = {Term(one.term()), LogIndex(entry.index.value + 1), one.command(),
@@ -106,8 +106,8 @@ Result<raft::AppendRequest> AppendFrom(const v1::RaftAppendRequest& proto, uint6
 
 Result<raft::SnapshotPiece> PieceFrom(const v1::RaftSnapshotPiece& proto) {
   if (!IsPossible(proto.index()) || !IsPossible(proto.offset())) {
-    return Fail(ErrorCode::kCorruption, "offset {} of a snapshot of {}", proto.offset(),
-                proto.index());
+    return Fail(ErrorCode::kCorruption, "invalid offset {} or index {} in a snapshot message",
+                proto.offset(), proto.index());
   }
   raft::SnapshotPiece body;
   body.point.index = LogIndex(proto.index());
@@ -136,7 +136,7 @@ v1::RaftMessage ToProto(const raft::Message& message) {
 
 Result<raft::Message> FromProto(const v1::RaftMessage& proto) {
   if (!IsPossible(proto.term())) {
-    return Fail(ErrorCode::kCorruption, "a message of term {}", proto.term());
+    return Fail(ErrorCode::kCorruption, "invalid term {} in a message", proto.term());
   }
   raft::Message message;
   message.from = ServerId(proto.from());
@@ -188,7 +188,7 @@ Result<raft::Message> FromProto(const v1::RaftMessage& proto) {
     case v1::RaftMessage::BODY_NOT_SET:
       break;
   }
-  return Fail(ErrorCode::kCorruption, "a message of an unknown kind");
+  return Fail(ErrorCode::kCorruption, "unknown message type");
 }
 
 }  // namespace cairn

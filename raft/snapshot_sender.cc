@@ -12,7 +12,7 @@ constexpr size_t kPieceBytes = 1u << 20;
 
 Result<SnapshotSender::UnderWay*> SnapshotSender::Begin(ServerId peer) {
   ASSIGN_OR_RETURN(StateSnapshot state, machine_.TakeSnapshot());
-  LOG_INFO("a member gets a snapshot server={} index={}", peer, state.point.index);
+  LOG_INFO("sending a Raft snapshot server={} index={}", peer, state.point.index);
   UnderWay& begun = under_way_[peer];
   begun.encoder = std::make_unique<SnapshotEncoder>(state.point, std::move(state.rows));
   return &begun;
@@ -35,7 +35,7 @@ Result<raft::SnapshotPiece> SnapshotSender::PieceFor(const raft::SnapshotWanted&
 void SnapshotSender::DropIdle() {
   for (auto one = under_way_.begin(); one != under_way_.end();) {
     if (!std::exchange(one->second.asked_for, false)) {
-      LOG_INFO("a snapshot is let go server={}", one->first);
+      LOG_INFO("released a Raft snapshot server={}", one->first);
       one = under_way_.erase(one);
     } else {
       ++one;

@@ -72,7 +72,7 @@ void LocalDoor::Run() {
       waiting.push_back({connection.socket.get(), POLLIN, 0});
     }
     const int ready = poll(waiting.data(), waiting.size(), connections_.empty() ? -1 : kLookEvery);
-    if (ready < 0 && errno != EINTR) LOG_ERROR("the door for local reads cannot wait");
+    if (ready < 0 && errno != EINTR) LOG_ERROR("cannot poll the socket for local reads");
     if (Stopping()) break;
     CloseShutOut();
     if (ready <= 0) continue;
@@ -121,7 +121,8 @@ bool LocalDoor::Answer(Connection& connection, const v1::OpenChunkRequest& reque
   LocalGrants* const disk = first ? find_(server) : connection.disk;
   if (disk == nullptr) {
     return Send(connection.socket,
-                Refusal(Status::Error(ErrorCode::kUnavailable, "server {} is not here", server)),
+                Refusal(Status::Error(ErrorCode::kUnavailable,
+                                      "server {} is not served by this chunkserver", server)),
                 {});
   }
   Result<LocalGrant> grant = disk->Grant(request.chunk(), request.knows_layers());

@@ -25,7 +25,7 @@ Result<Assignment> LocalGrants::CheckServes(const v1::ChunkAddress& chunk) const
   RETURN_IF_ERROR(CheckIsPrimary(assignment));
   // The row itself is asked too, because the group hears of a new epoch a moment after the table.
   if (!assignment.row->activated || !parts_.groups.Of(*assignment.row).IsServing()) {
-    return Fail(ErrorCode::kBusy, "group {} is still comparing its copies", group);
+    return Fail(ErrorCode::kBusy, "placement group {} is still comparing its replicas", group);
   }
   return assignment;
 }
@@ -34,7 +34,7 @@ Result<LocalGrants::Moment> LocalGrants::Look(const v1::ChunkAddress& chunk) con
   const uint64_t group_change = page_.GroupChange(PgId(chunk.group()));
   const std::optional<uint64_t> chunk_change = page_.QuietChange(IdOf(chunk));
   if (!chunk_change) {
-    return Fail(ErrorCode::kBusy, "chunk {} is being changed", IdOf(chunk));
+    return Fail(ErrorCode::kBusy, "chunk {} is being modified", IdOf(chunk));
   }
   return Moment{*chunk_change, group_change};
 }
@@ -47,7 +47,7 @@ Result<LocalGrant> LocalGrants::Grant(v1::ChunkAddress chunk, bool knows_layers)
   // A client that knows no layers would watch the counts of another chunk.
   const bool is_renamed = permit.access.top.value_or(IdOf(chunk).inode) != IdOf(chunk).inode;
   if (permit.access.is_layered() || (is_renamed && !knows_layers)) {
-    return Fail(ErrorCode::kNotSupported, "chunk {} lies in layers", IdOf(chunk));
+    return Fail(ErrorCode::kNotSupported, "chunk {} has multiple layers", IdOf(chunk));
   }
   RETURN_IF_ERROR(parts_.eras.AdmitRead(permit.access, chunk.generation()));
   AddressHighestLayer(permit.access, chunk);
@@ -58,15 +58,16 @@ Result<LocalGrant> LocalGrants::Grant(v1::ChunkAddress chunk, bool knows_layers)
   const GroupRow& row = *assignment.row;
   if (assignment.role == OwnRole::kReplica &&
       !parts_.groups.Of(row).MayShow(row.epoch, shared.blocks.info.version)) {
-    return Fail(ErrorCode::kNotPrimary, "only the primary of group {} can share chunk {} now",
-                row.id, IdOf(chunk));
+    return Fail(ErrorCode::kNotPrimary,
+                "only the primary of placement group {} can share chunk {} now", row.id,
+                IdOf(chunk));
   }
   grant.answer = AnswerOf(shared.blocks);
   if (is_renamed) grant.answer.set_layer(chunk.inode());
   grant.file = std::move(shared.file);
   ASSIGN_OR_RETURN(const Moment after, Look(chunk));
   if (before != after) {
-    return Fail(ErrorCode::kBusy, "chunk {} was changed meanwhile", IdOf(chunk));
+    return Fail(ErrorCode::kBusy, "chunk {} was modified concurrently", IdOf(chunk));
   }
   grant.answer.set_chunk_change(before.chunk_change);
   grant.answer.set_group_change(before.group_change);

@@ -31,7 +31,7 @@ struct ReplicationParts {
 template <typename Request, typename Response>
 Status CheckStillWanted(const Call<Request, Response>& call) {
   if (!call.deadline().Passed() && !call.IsAbandoned()) return OkStatus();
-  return Status::Error(ErrorCode::kDeadlineExceeded, "the caller has given up");
+  return Status::Error(ErrorCode::kDeadlineExceeded, "the request deadline has passed");
 }
 
 }  // namespace cairn

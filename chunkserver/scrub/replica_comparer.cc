@@ -123,7 +123,7 @@ const ReplicaComparer::Replica* ReplicaComparer::FindAuthority(const std::vector
 Result<uint64_t> ReplicaComparer::Examine(ChunkId id, BlockRange range) {
   // A former primary can confirm that replicas are equal, but cannot hold back writes.
   if (row_->primary() != parts_.table.self()) {
-    return Fail(ErrorCode::kNotPrimary, "group {} has a new primary", row_->id);
+    return Fail(ErrorCode::kNotPrimary, "placement group {} has a new primary", row_->id);
   }
   const HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kCompareHoldWait));
   if (!held.ok()) return Fail(ErrorCode::kBusy, "chunk {} is being written", id);
@@ -165,7 +165,7 @@ Result<v1::DivergedPiece> ReplicaComparer::SaveOrDecide(ChunkId id, BlockRange r
               id, row_->id, undecided.blocks(0).number(), undecided.blocks_size());
     const Status saved = DivergencePath(parts_).SaveEverywhere(*row_, undecided);
     if (!saved.ok()) {
-      LOG_ERROR("a diverged version was not saved pg={} reason={}", row_->id, saved);
+      LOG_ERROR("cannot save a diverged version pg={} reason={}", row_->id, saved);
       has_unsaved_ = true;
     }
   }

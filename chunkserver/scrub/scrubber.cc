@@ -111,7 +111,7 @@ Status Scrubber::BeginPass(uint64_t order, bool ordered) {
   mark_.ordered = ordered;
   mark_.under_way = true;
   mark_.started_s = clock_.WallNow().seconds;
-  if (ordered) LOG_INFO("scrub begins order={} bytes={}", order, walk_.total_bytes());
+  if (ordered) LOG_INFO("scrub started order={} bytes={}", order, walk_.total_bytes());
   return KeepMark();
 }
 
@@ -120,7 +120,7 @@ Status Scrubber::EndPass() {
     for (const PgId skipped : to_compare_) {
       if (parts_.disk.store().Usage(skipped).chunks > 0) incomplete_.insert(skipped);
     }
-    LOG_INFO("scrub ends order={} uncompared_groups={}", mark_.order, incomplete_.size());
+    LOG_INFO("scrub finished order={} uncompared_groups={}", mark_.order, incomplete_.size());
     absl::MutexLock lock(&mu_);
     progress_.set_uncompared_groups(static_cast<uint32_t>(incomplete_.size()));
   }
@@ -154,7 +154,7 @@ Duration Scrubber::Step() {
     status = step.has_value() ? Take(*step) : step.error();
   }
   parts_.disk.StopIfFailed(status);
-  if (!status.ok() && last_.ok()) LOG_WARN("the scrub does not go on reason={}", status);
+  if (!status.ok() && last_.ok()) LOG_WARN("scrub stalled reason={}", status);
   last_ = status;
   return status.ok() ? Duration::zero() : kLook;
 }
@@ -234,7 +234,8 @@ void Scrubber::MendAgain() {
 void Scrubber::CompareMembers(PgId id,
                               absl::FunctionRef<Result<uint64_t>(ReplicaComparer&)> compare) {
   if (uncompared_.contains(id) || parts_.disk.store().Usage(id).chunks == 0) return;
-  Result<uint64_t> repaired = Fail(ErrorCode::kBusy, "the group is changing its members");
+  Result<uint64_t> repaired =
+      Fail(ErrorCode::kBusy, "the membership of the placement group is changing");
   for (int attempt = 0; attempt < kCompareAttempts && !repaired; ++attempt) {
     if (attempt > 0 && !worker_.Pause(kLook)) break;
     const Assignment assignment = parts_.table.Current(id);
@@ -248,7 +249,7 @@ void Scrubber::CompareMembers(PgId id,
     if (comparer.has_unsaved()) incomplete_.insert(id);
   }
   if (!repaired) {
-    LOG_WARN("replicas were not compared pg={} reason={}", id, repaired.error());
+    LOG_WARN("cannot compare replicas pg={} reason={}", id, repaired.error());
     uncompared_.insert(id);
     incomplete_.insert(id);
     return;
@@ -261,7 +262,7 @@ void Scrubber::ArchiveRemoved() {
   if (clock_.Now() - archived_at_ < kAgain) return;
   archived_at_ = clock_.Now();
   const Status archived = DivergencePath(parts_).ArchiveRemoved();
-  if (!archived.ok()) LOG_DEBUG("diverged chunks were not looked up reason={}", archived);
+  if (!archived.ok()) LOG_DEBUG("cannot look up diverged chunks reason={}", archived);
 }
 
 }  // namespace cairn

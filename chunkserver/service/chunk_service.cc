@@ -55,11 +55,11 @@ class Doorkeeper {
     ASSIGN_OR_RETURN(write.permit, gate_.Admit(chunk, chunk.token(), kTokenWrite));
     const LayerAccess& access = write.permit.access;
     if (!access.has_top()) {
-      return Status::Error(ErrorCode::kTokenRefused, "the token names no layer to write to");
+      return Status::Error(ErrorCode::kTokenRefused, "the token specifies no writable layer");
     }
     // The token may have brought a new top, and the mount would go on reading without it.
     if (access.bases != nullptr && chunk.generation() < access.generation) {
-      return Status::Error(ErrorCode::kStaleGeneration, "the file is in generation {} by now",
+      return Status::Error(ErrorCode::kStaleGeneration, "the file is now at generation {}",
                            access.generation);
     }
     ASSIGN_OR_RETURN(write.era, parts_.eras.AdmitWrite(access.era));
@@ -78,7 +78,7 @@ class Doorkeeper {
       const bool same_file = token != nullptr && chunk.token().empty();
       if (!same_file) token = &chunk.token();
       if (sync.request.chunks(0).session() != chunk.session()) {
-        return Status::Error(ErrorCode::kTokenRefused, "one sync of two sessions");
+        return Status::Error(ErrorCode::kTokenRefused, "a sync request cannot span two sessions");
       }
       ASSIGN_OR_RETURN(sync.permit, gate_.Admit(chunk, *token, kTokenRead | kTokenWrite));
       AddressHighestLayer(sync.permit.access, chunk);
@@ -127,8 +127,8 @@ void HandleAdmitted(Dispatcher& dispatcher, v1::Method method, Check check, Door
     auto admitted = std::make_shared<Admitted<Request>>();
     Request& request = admitted->request;
     if (!request.ParseFromArray(call->body().data(), static_cast<int>(call->body().size()))) {
-      return call->Fail(Status::Error(ErrorCode::kInvalidArgument,
-                                      "the request does not parse as {}", request.GetTypeName()));
+      return call->Fail(Status::Error(ErrorCode::kInvalidArgument, "cannot parse the request as {}",
+                                      request.GetTypeName()));
     }
     Status status = check(request, call->payload());
     if (status.ok()) status = keeper.Admit(*admitted);
@@ -170,7 +170,8 @@ template <typename Request, typename Response, typename Check, typename Serve>
 void HandleTrusted(Dispatcher& dispatcher, v1::Method method, Check check, Serve serve) {
   const auto serve_trusted = [serve](const Call<Request, Response>& call) {
     if (IsTrusted(call.peer())) return serve(call);
-    call.Fail(Status::Error(ErrorCode::kPermission, "user {} is no server", call.peer().uid));
+    call.Fail(Status::Error(ErrorCode::kPermission, "user {} is not authorized to act as a server",
+                            call.peer().uid));
   };
   HandleChecked<Request, Response>(dispatcher, method, check, serve_trusted);
 }

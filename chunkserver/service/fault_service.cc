@@ -14,7 +14,8 @@ Status SetFaults([[maybe_unused]] FaultPlan& plan,
   plan.Set(std::move(rules));
   return OkStatus();
 #else
-  return Status::Error(ErrorCode::kUnimplemented, "this build has no faults (CAIRN_FAULTS)");
+  return Status::Error(ErrorCode::kUnimplemented,
+                       "this build does not support fault injection (CAIRN_FAULTS)");
 #endif
 }
 

@@ -30,13 +30,13 @@ Status CheckRequestedChunkSize(uint32_t size) {
 
 Status CheckInside(const v1::ChunkAddress& chunk, uint32_t offset, uint64_t length,
                    uint32_t most_bytes = kMaxTransferBytes) {
-  if (length == 0) return Invalid("no bytes");
+  if (length == 0) return Invalid("the length must not be zero");
   if (length > most_bytes) {
-    return Status::Error(ErrorCode::kTooLarge, "{} bytes, at most {} are moved at once", length,
+    return Status::Error(ErrorCode::kTooLarge, "transfer too large: {} bytes (maximum {})", length,
                          most_bytes);
   }
   if (offset + length > chunk.chunk_size()) {
-    return Invalid("bytes {} + {} are outside of a chunk of {}", offset, length,
+    return Invalid("offset {} and length {} exceed the chunk size {}", offset, length,
                    chunk.chunk_size());
   }
   return OkStatus();
@@ -53,14 +53,14 @@ Status CheckRun(uint32_t chunk_size, uint32_t first_block, int count) {
       (uint64_t{first_block} * kBlockSize) + size_bytes <= chunk_size) {
     return OkStatus();
   }
-  return Invalid("{} bytes at block {}", size_bytes, first_block);
+  return Invalid("invalid range: {} bytes at block {}", size_bytes, first_block);
 }
 
 template <typename Request>
 Status CheckChunks(const Request& request) {
   if (request.chunks_size() > kMaxChunksPerRequest) {
-    return Status::Error(ErrorCode::kTooLarge, "{} chunks, at most {}", request.chunks_size(),
-                         kMaxChunksPerRequest);
+    return Status::Error(ErrorCode::kTooLarge, "too many chunks: {} (maximum {})",
+                         request.chunks_size(), kMaxChunksPerRequest);
   }
   for (const v1::ChunkAddress& chunk : request.chunks()) RETURN_IF_ERROR(CheckRequest(chunk));
   return OkStatus();
@@ -70,18 +70,20 @@ Status CheckChunks(const Request& request) {
 Status CheckWithoutBytes(const v1::WriteChunkRequest& request, const Payload& payload) {
   const bool copies = request.has_copy();
   if (copies && request.fill() != v1::WriteChunkRequest::FILL_NONE) {
-    return Invalid("a copy that fills");
+    return Invalid("a write cannot be both a copy and a fill");
   }
   if (!v1::WriteChunkRequest::Fill_IsValid(request.fill())) {
-    return Invalid("a fill of kind {}", static_cast<int>(request.fill()));
+    return Invalid("invalid fill type {}", static_cast<int>(request.fill()));
   }
-  if (!payload.empty() || request.crcs_size() > 0) return Invalid("bytes beside a copy or fill");
+  if (!payload.empty() || request.crcs_size() > 0)
+    return Invalid("a copy or fill must not carry data");
   if (request.offset() % kBlockSize != 0 || request.length() % kBlockSize != 0 ||
       request.length() == 0) {
-    return Invalid("{} bytes at {} are not whole blocks", request.length(), request.offset());
+    return Invalid("{} bytes at offset {} are not block-aligned", request.length(),
+                   request.offset());
   }
   if (uint64_t{request.offset()} + request.length() > request.chunk().chunk_size()) {
-    return Invalid("bytes {} + {} are outside of a chunk of {}", request.offset(),
+    return Invalid("offset {} and length {} exceed the chunk size {}", request.offset(),
                    request.length(), request.chunk().chunk_size());
   }
   if (!copies) return OkStatus();
@@ -102,7 +104,7 @@ Status CheckWriteRequest(const v1::WriteChunkRequest& request, const Payload& pa
   const uint64_t end = request.offset() + payload.size();
   const uint64_t pieces = (end + kBlockSize - 1) / kBlockSize - request.offset() / kBlockSize;
   if (static_cast<uint64_t>(request.crcs_size()) != pieces) {
-    return Invalid("{} CRCs for {} pieces", request.crcs_size(), pieces);
+    return Invalid("wrong number of checksums: {} for {} pieces", request.crcs_size(), pieces);
   }
   return OkStatus();
 }
@@ -110,14 +112,14 @@ Status CheckWriteRequest(const v1::WriteChunkRequest& request, const Payload& pa
 }  // namespace
 
 Status CheckRequest(const v1::ChunkAddress& address) {
-  if (address.inode() == 0) return Invalid("a chunk of no inode");
+  if (address.inode() == 0) return Invalid("the chunk has no inode number");
   RETURN_IF_ERROR(CheckRequestedChunkSize(address.chunk_size()));
   if (address.token().size() > kMaxTokenBytes) {
-    return Status::Error(ErrorCode::kTooLarge, "a token of {} bytes", address.token().size());
+    return Status::Error(ErrorCode::kTooLarge, "token too large: {} bytes", address.token().size());
   }
   if (address.cuts_size() > kMaxCuts) {
-    return Status::Error(ErrorCode::kTooLarge, "{} cuts, at most {}", address.cuts_size(),
-                         kMaxCuts);
+    return Status::Error(ErrorCode::kTooLarge, "too many truncations: {} (maximum {})",
+                         address.cuts_size(), kMaxCuts);
   }
   return OkStatus();
 }
@@ -125,7 +127,7 @@ Status CheckRequest(const v1::ChunkAddress& address) {
 Status CheckRequest(const v1::ReadChunkRequest& request) {
   RETURN_IF_ERROR(CheckRequest(request.chunk()));
   if (request.offset() % kBlockSize != 0 || request.length() % kBlockSize != 0) {
-    return Invalid("a read of {} bytes at {} is not of whole blocks", request.length(),
+    return Invalid("a read of {} bytes at offset {} is not block-aligned", request.length(),
                    request.offset());
   }
   return CheckInside(request.chunk(), request.offset(), request.length());
@@ -136,7 +138,7 @@ Status CheckRequest(const v1::WriteChunkRequest& request, const Payload& payload
 }
 
 Status CheckRequest(const v1::ReplicateRequest& request, const Payload& payload) {
-  if (request.version_counter() == 0) return Invalid("a replicated write without a version");
+  if (request.version_counter() == 0) return Invalid("the replicated write has no version");
   // The primary may have completed the first and the last block from a lower layer.
   return CheckWriteRequest(request.write(), payload, kMaxTransferBytes + kBlockSize);
 }
@@ -144,8 +146,8 @@ Status CheckRequest(const v1::ReplicateRequest& request, const Payload& payload)
 Status CheckRequest(const v1::SyncChunksRequest& request) {
   RETURN_IF_ERROR(CheckChunks(request));
   if (request.oldest_write_epochs_size() == request.chunks_size()) return OkStatus();
-  return Invalid("{} epochs of oldest writes for {} chunks", request.oldest_write_epochs_size(),
-                 request.chunks_size());
+  return Invalid("wrong number of oldest-write epochs: {} for {} chunks",
+                 request.oldest_write_epochs_size(), request.chunks_size());
 }
 
 Status CheckReplicaRequest(const v1::SyncChunksRequest& request) { return CheckChunks(request); }
@@ -154,16 +156,17 @@ Status CheckRequest(const v1::RemoveChunksRequest& request) { return CheckChunks
 
 Status CheckRequest(const v1::FoldChunksRequest& request) {
   if (request.folds_size() > kMaxFolds) {
-    return Status::Error(ErrorCode::kTooLarge, "{} folds, at most {}", request.folds_size(),
-                         kMaxFolds);
+    return Status::Error(ErrorCode::kTooLarge, "too many merges: {} (maximum {})",
+                         request.folds_size(), kMaxFolds);
   }
   for (const v1::FoldChunksRequest::Fold& fold : request.folds()) {
     RETURN_IF_ERROR(CheckRequest(fold.chunk()));
     if (fold.upper().id() == fold.chunk().inode()) {
-      return Invalid("a fold of layer {} into itself", fold.upper().id());
+      return Invalid("cannot merge layer {} into itself", fold.upper().id());
     }
     if (request.prune() && !request.only_count() && fold.viewers().empty()) {
-      return Invalid("a prune of layer {} without viewers", fold.chunk().inode());
+      return Invalid("cannot prune layer {} without a list of the layers that use it",
+                     fold.chunk().inode());
     }
   }
   return OkStatus();
@@ -171,17 +174,17 @@ Status CheckRequest(const v1::FoldChunksRequest& request) {
 
 Status CheckRequest(const v1::ListStoredRequest& request) {
   if (request.limit() >= 1 && request.limit() <= kMaxChunksPerRequest) return OkStatus();
-  return Invalid("a limit of {} chunks, 1 to {} are listed at once", request.limit(),
+  return Invalid("invalid limit of {} chunks (must be 1 to {})", request.limit(),
                  kMaxChunksPerRequest);
 }
 
 Status CheckRequest(const v1::SetAsideRequest& request) {
   if (request.chunks_size() > kMaxChunksPerRequest) {
-    return Status::Error(ErrorCode::kTooLarge, "{} chunks, at most {}", request.chunks_size(),
-                         kMaxChunksPerRequest);
+    return Status::Error(ErrorCode::kTooLarge, "too many chunks: {} (maximum {})",
+                         request.chunks_size(), kMaxChunksPerRequest);
   }
   for (const v1::StoredChunk& chunk : request.chunks()) {
-    if (chunk.inode() == 0) return Invalid("a chunk of no inode");
+    if (chunk.inode() == 0) return Invalid("the chunk has no inode number");
   }
   return OkStatus();
 }
@@ -189,7 +192,7 @@ Status CheckRequest(const v1::SetAsideRequest& request) {
 Status CheckRequest(const v1::DivergenceRequest& request) {
   const v1::DivergedPiece& piece = request.piece();
   if (!v1::DivergenceRequest::Action_IsValid(request.action())) return Invalid("unknown action");
-  if (piece.inode() == 0) return Invalid("a chunk of no inode");
+  if (piece.inode() == 0) return Invalid("the chunk has no inode number");
   uint32_t next = 0;
   for (const v1::DivergedPiece::Block& block : piece.blocks()) {
     const uint32_t number = block.number();
@@ -197,7 +200,7 @@ Status CheckRequest(const v1::DivergenceRequest& request) {
       return Invalid("block {} is out of order or outside piece {}", number, piece.number());
     }
     if (!block.data().empty() && block.data().size() != kBlockSize) {
-      return Invalid("a block of {} bytes", block.data().size());
+      return Invalid("invalid block size: {} bytes", block.data().size());
     }
     next = number + 1;
   }
@@ -205,36 +208,40 @@ Status CheckRequest(const v1::DivergenceRequest& request) {
 }
 
 Status CheckRequest(const v1::ListBlocksRequest& request) {
-  if (request.inode() == 0) return Invalid("a chunk of no inode");
+  if (request.inode() == 0) return Invalid("the chunk has no inode number");
   return OkStatus();
 }
 
 Status CheckRequest(const v1::FetchBlocksRequest& request) {
-  if (request.inode() == 0) return Invalid("a chunk of no inode");
+  if (request.inode() == 0) return Invalid("the chunk has no inode number");
   if (request.block_count() == 0 || request.block_count() > kMaxTransferBlocks ||
       request.first_block() >= kMaxBlocks) {
-    return Invalid("blocks {} + {}", request.first_block(), request.block_count());
+    return Invalid("invalid block range (first {}, count {})", request.first_block(),
+                   request.block_count());
   }
   return OkStatus();
 }
 
 Status CheckRequest(const v1::InstallBlocksRequest& request, const Payload& payload) {
-  if (request.summary().inode() == 0) return Invalid("a chunk of no inode");
+  if (request.summary().inode() == 0) return Invalid("the chunk has no inode number");
   const bool has_source = request.source() != 0;
   if (has_source &&
       (request.remove() || request.only_mend() || !payload.empty() || request.crcs().empty())) {
-    return Invalid("a source for something else than blocks that are not sent");
+    return Invalid("a source is valid only when installing blocks that are not in the request");
   }
   if (request.link_from() != 0) {
-    if (request.link_from() == request.summary().inode()) return Invalid("a link to itself");
+    if (request.link_from() == request.summary().inode())
+      return Invalid("cannot link a chunk to itself");
     const bool has_blocks = !payload.empty() || !request.crcs().empty() ||
                             request.first_block() != 0 || !request.absent_blocks().empty();
-    return has_blocks || request.remove() ? Invalid("a link with another change") : OkStatus();
+    return has_blocks || request.remove() ? Invalid("a link cannot be combined with another change")
+                                          : OkStatus();
   }
   if (request.remove()) return OkStatus();
   RETURN_IF_ERROR(CheckRun(request.chunk_size(), request.first_block(), request.crcs_size()));
   if (!has_source && payload.size() != BytesOfBlocks(request.crcs_size())) {
-    return Invalid("{} CRCs for {} bytes", request.crcs_size(), payload.size());
+    return Invalid("wrong number of checksums: {} for {} bytes", request.crcs_size(),
+                   payload.size());
   }
   if (request.absent_blocks().size() > kMaxBlocks / 8) return Invalid("too many absent blocks");
   return OkStatus();
@@ -242,20 +249,21 @@ Status CheckRequest(const v1::InstallBlocksRequest& request, const Payload& payl
 
 Status CheckRequest(const v1::InstallChunksRequest& request, const Payload& payload) {
   if (request.chunks_size() > kMaxWholeChunks || payload.size() > kMaxTransferBytes) {
-    return Status::Error(ErrorCode::kTooLarge, "{} chunks with {} bytes", request.chunks_size(),
-                         payload.size());
+    return Status::Error(ErrorCode::kTooLarge, "request too large: {} chunks with {} bytes",
+                         request.chunks_size(), payload.size());
   }
   uint64_t size_bytes = 0;
   ChunkId last;
   for (const v1::WholeChunk& chunk : request.chunks()) {
     const ChunkId id{InodeId(chunk.summary().inode()), chunk.summary().index()};
-    if (id.inode.value == 0) return Invalid("a chunk of no inode");
+    if (id.inode.value == 0) return Invalid("the chunk has no inode number");
     if (id <= std::exchange(last, id)) return Invalid("chunk {} is out of order", id);
     RETURN_IF_ERROR(CheckRun(chunk.summary().chunk_size(), chunk.first_block(), chunk.crcs_size()));
     size_bytes += BytesOfBlocks(chunk.crcs_size());
   }
   if (size_bytes == payload.size()) return OkStatus();
-  return Invalid("CRCs of {} bytes for {} bytes", size_bytes, payload.size());
+  return Invalid("the checksums cover {} bytes, but the payload has {} bytes", size_bytes,
+                 payload.size());
 }
 
 }  // namespace cairn

@@ -52,22 +52,23 @@ Result<std::string> TokenGate::SecretOf(uint32_t key) {
     absl::MutexLock lock(&keys_mu_);
     if (const auto found = keys_.find(key); found != keys_.end()) return found->second;
     if (!keys_.empty() && key < keys_.rbegin()->first) {
-      return Fail(Refused("the token's key is not used any more"));
+      return Fail(Refused("the token's signing key has been retired"));
     }
     asks = !asked_for_key_ || now - *asked_for_key_ >= kAskForKeyEvery;
     if (asks) asked_for_key_ = now;
   }
   if (asks) table_.WantRefresh();
-  return Fail(ErrorCode::kUnavailable, "key {} of a token is not known here yet", key);
+  return Fail(ErrorCode::kUnavailable, "token signing key {} is not yet known to this server", key);
 }
 
 Result<TokenGate::Checked> TokenGate::Check(std::string_view token) {
   const std::optional<UncheckedToken> sealed = UncheckedToken::Parse(token);
-  if (!sealed.has_value()) return Fail(Refused("there is no token"));
+  if (!sealed.has_value()) return Fail(Refused("the request has no token"));
   const v1::TokenClaims& claims = sealed->claims();
   ASSIGN_OR_RETURN(const std::string secret, SecretOf(claims.key()));
   ++seals_checked_;
-  if (!sealed->IsSealedWith(secret)) return Fail(Refused("the token was not made by the cluster"));
+  if (!sealed->IsSealedWith(secret))
+    return Fail(Refused("the token was not issued by this cluster"));
   Checked checked{SessionId(claims.session()),
                   claims.inode(),
                   claims.rights(),
@@ -90,16 +91,16 @@ Result<TokenGate::Checked> TokenGate::Check(std::string_view token) {
 Status TokenGate::CheckUse(const Checked& checked, const v1::ChunkAddress& chunk,
                            uint32_t rights) const {
   if (checked.session.value != chunk.session()) {
-    return Refused("the token is of another session");
+    return Refused("the token is for another session");
   }
   if (checked.inode != chunk.inode()) return Refused("the token is for another file");
-  if ((checked.rights & rights) == 0) return Refused("the token lacks the right");
+  if ((checked.rights & rights) == 0) return Refused("the token does not permit this operation");
   // The chunk takes it for its stamp: a made-up one would shut everybody else out.
   if (rights == kTokenWrite && chunk.generation() > checked.access.generation) {
-    return Refused("the token is of an earlier generation of the file");
+    return Refused("the token is for an earlier generation of the file");
   }
   const int64_t now = clock_.Now().since_boot.count() + time_offset_.load();
-  if (now / kNanosecondsPerSecond >= checked.expires) return Refused("the token has run out");
+  if (now / kNanosecondsPerSecond >= checked.expires) return Refused("the token has expired");
   return OkStatus();
 }
 
@@ -111,7 +112,7 @@ Result<TokenPermit> TokenGate::Admit(const v1::ChunkAddress& chunk, std::string_
   }
   RETURN_IF_ERROR(CheckUse(*checked, chunk, rights));
   if (!checked->use->Enter()) {
-    return Fail(ErrorCode::kFenced, "session {} is shut out", checked->session);
+    return Fail(ErrorCode::kFenced, "session {} is fenced", checked->session);
   }
   return TokenPermit{SessionTicket(std::move(checked->use)), std::move(checked->access)};
 }

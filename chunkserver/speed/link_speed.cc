@@ -88,19 +88,19 @@ uint64_t MostTrafficBetween(const TrafficCounts& before, const TrafficCounts& af
 
 void RegisterEcho(Dispatcher& dispatcher, const ActivityCounter& activity) {
   using EchoCall = Call<v1::EchoRequest, v1::EchoResponse>;
-  dispatcher.Handle<v1::EchoRequest, v1::EchoResponse>(
-      v1::CHUNK_ECHO, [&activity](const EchoCall& call) {
-        if (!IsTrusted(call.peer())) {
-          return call.Fail(
-              Status::Error(ErrorCode::kPermission, "user {} is no server", call.peer().uid));
-        }
-        v1::EchoResponse response;
-        if (call.request().count_traffic()) {
-          const TrafficCounts traffic = LoadTraffic(activity);
-          response.mutable_traffic_bytes()->insert(traffic.begin(), traffic.end());
-        }
-        call.Reply(response, call.payload());
-      });
+  dispatcher.Handle<v1::EchoRequest, v1::EchoResponse>(v1::CHUNK_ECHO, [&activity](
+                                                                           const EchoCall& call) {
+    if (!IsTrusted(call.peer())) {
+      return call.Fail(Status::Error(
+          ErrorCode::kPermission, "user {} is not authorized to act as a server", call.peer().uid));
+    }
+    v1::EchoResponse response;
+    if (call.request().count_traffic()) {
+      const TrafficCounts traffic = LoadTraffic(activity);
+      response.mutable_traffic_bytes()->insert(traffic.begin(), traffic.end());
+    }
+    call.Reply(response, call.payload());
+  });
 }
 
 std::optional<v1::Speed> MeasureLink(Channel& channel, const Clock& clock) {

@@ -83,7 +83,7 @@ void SpeedTester::Run(ServerId self, const v1::SpeedTestOrder& order) {
     const uint64_t bytes = MostTrafficBetween(traffic, parts_.count_traffic());
     (*result.mutable_links())[self.value].set_total(PerSecond(bytes, clock_.Now() - began));
   }
-  LOG_INFO("a speed test has ended result=\"{}\"", result.ShortDebugString());
+  LOG_INFO("speed test finished result=\"{}\"", result.ShortDebugString());
   {
     absl::MutexLock lock(&mu_);
     result_ = std::move(result);

@@ -71,7 +71,7 @@ Status ZeroBlock(Chunk& chunk, File& file, uint64_t offset) {
   if (bytes == kZeros) return OkStatus();
   Status written = file.Write(offset, kZeros);
   if (written.code() != ErrorCode::kNoSpace) return written;
-  LOG_WARN("no room to erase a block chunk={} offset={}", chunk.id(), offset);
+  LOG_WARN("no space to erase a block chunk={} offset={}", chunk.id(), offset);
   return OkStatus();
 }
 
@@ -184,12 +184,13 @@ Status ReadForMerge(StoreParts& parts, Chunk& chunk, uint32_t block, uint32_t cr
     return OkStatus();
   }
   ReportDamage(parts, chunk.id(), block);
-  return Status::Error(ErrorCode::kCorruption, "chunk {} block {} is damaged", chunk.id(), block);
+  return Status::Error(ErrorCode::kCorruption, "chunk {} block {} is corrupt", chunk.id(), block);
 }
 
 void LogAdoption(ChunkId id, const std::set<uint32_t>& blocks) {
-  LOG_WARN("suspect blocks accepted as they are chunk={} blocks={} from_byte={} to_byte={}", id,
-           blocks.size(), *blocks.begin() * kBlockSize, (*blocks.rbegin() + 1) * kBlockSize);
+  LOG_WARN(
+      "suspect blocks accepted without verification chunk={} blocks={} from_byte={} to_byte={}", id,
+      blocks.size(), *blocks.begin() * kBlockSize, (*blocks.rbegin() + 1) * kBlockSize);
 }
 
 void ForgetLastRequest(ChunkRow& row) {

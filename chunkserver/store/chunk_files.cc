@@ -189,7 +189,7 @@ Result<std::vector<ChunkId>> ChunkFiles::List(uint32_t folder) {
     if (id && ChunkFolderNumber(*id) == folder) {
       ids.push_back(*id);
     } else {
-      LOG_WARN("not a chunk's file, left alone folder={} name={}", ChunkFolder(folder), name);
+      LOG_WARN("ignoring a file that is not a chunk folder={} name={}", ChunkFolder(folder), name);
     }
   }
   return ids;

@@ -134,8 +134,9 @@ Status CheckFill(const ChunkWrite& write) {
       uint64_t{write.offset} + write.fill_bytes <= write.file.chunk_size) {
     return OkStatus();
   }
-  return Status::Error(ErrorCode::kInvalidArgument, "fill of {} bytes at {} of chunk {}",
-                       write.fill_bytes, write.offset, write.id);
+  return Status::Error(ErrorCode::kInvalidArgument,
+                       "invalid fill of {} bytes at offset {} of chunk {}", write.fill_bytes,
+                       write.offset, write.id);
 }
 
 Status FillChunk(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {

@@ -71,10 +71,10 @@ Result<std::string_view> OpenRow(std::string_view key, std::string_view value, s
   if (value.size() < kFrame + least) return Fail(ErrorCode::kCorruption, "index row is too short");
   std::string_view body = value.substr(0, value.size() - sizeof(uint32_t));
   if (Taker(value.substr(body.size())).Take<uint32_t>() != RowCrc(key, body)) {
-    return Fail(ErrorCode::kCorruption, "index row does not match its CRC");
+    return Fail(ErrorCode::kCorruption, "checksum mismatch in an index row");
   }
   if (body[0] != kChunkStoreFormat) {
-    return Fail(ErrorCode::kNotSupported, "index row of unknown format {}", int{body[0]});
+    return Fail(ErrorCode::kNotSupported, "index row has unknown format {}", int{body[0]});
   }
   return body.substr(1);
 }
@@ -174,7 +174,7 @@ std::string DamageKey(ChunkId id, uint32_t block) {
 
 Result<DamagedBlock> DecodeDamageKey(std::string_view key) {
   if (key.size() != 1 + kIdBytes + sizeof(uint32_t)) {
-    return Fail(ErrorCode::kCorruption, "damage row with a key of wrong length");
+    return Fail(ErrorCode::kCorruption, "corruption row has an invalid key length");
   }
   ASSIGN_OR_RETURN(const ChunkId id, ChunkIdOfKey(key.substr(0, 1 + kIdBytes)));
   return DamagedBlock{id, GetBig<uint32_t>(key.substr(1 + kIdBytes))};
@@ -202,7 +202,7 @@ std::string SumKey(SumSlot slot) {
 
 Result<SumSlot> DecodeSumKey(std::string_view key) {
   if (key.size() != 1 + 2 * sizeof(uint32_t)) {
-    return Fail(ErrorCode::kCorruption, "sum row with a key of wrong length");
+    return Fail(ErrorCode::kCorruption, "summary row has an invalid key length");
   }
   return SumSlot{PgId(GetBig<uint32_t>(key.substr(1))), GetBig<uint32_t>(key.substr(5))};
 }
@@ -214,9 +214,10 @@ Result<ChunkId> ChunkIdOfKey(std::string_view key) {
 }
 
 Result<uint32_t> RowOfCrcKey(std::string_view key) {
-  if (key.size() != 1 + kIdBytes + 2) return Fail(ErrorCode::kCorruption, "bad CRC row key");
+  if (key.size() != 1 + kIdBytes + 2) return Fail(ErrorCode::kCorruption, "invalid CRC row key");
   uint32_t row = GetBig<uint16_t>(key.substr(1 + kIdBytes));
-  if (row >= kMaxRowsPerChunk) return Fail(ErrorCode::kCorruption, "CRC row {} too high", row);
+  if (row >= kMaxRowsPerChunk)
+    return Fail(ErrorCode::kCorruption, "CRC row {} is out of range", row);
   return row;
 }
 
@@ -239,11 +240,12 @@ std::string EncodeChunkRow(std::string_view key, const ChunkRow& row) {
 Result<ChunkRow> DecodeChunkRow(std::string_view key, std::string_view value) {
   constexpr size_t kBody = 1 + 4 + 4 + 5 * 8 + 4 + 4;
   ASSIGN_OR_RETURN(std::string_view body, OpenRow(key, value, kBody));
-  if (body.size() != kBody) return Fail(ErrorCode::kCorruption, "chunk row of wrong length");
+  if (body.size() != kBody) return Fail(ErrorCode::kCorruption, "chunk row has an invalid length");
   Taker in(body);
   ChunkRow row;
   const auto flags = in.Take<uint8_t>();
-  if (flags > kSealedFlag) return Fail(ErrorCode::kNotSupported, "chunk row of flags {}", flags);
+  if (flags > kSealedFlag)
+    return Fail(ErrorCode::kNotSupported, "chunk row has unsupported flags {}", flags);
   row.sealed = flags == kSealedFlag;
   row.group = PgId(in.Take<uint32_t>());
   row.chunk_size = in.Take<uint32_t>();
@@ -256,10 +258,10 @@ Result<ChunkRow> DecodeChunkRow(std::string_view key, std::string_view value) {
   row.present_blocks = in.Take<uint32_t>();
   if (!std::has_single_bit(row.chunk_size) || row.chunk_size < kMinChunkSize ||
       row.chunk_size > kMaxChunkSize) {
-    return Fail(ErrorCode::kCorruption, "chunk row with chunk size {}", row.chunk_size);
+    return Fail(ErrorCode::kCorruption, "chunk row has invalid chunk size {}", row.chunk_size);
   }
   if (!row.sealed && row.digest != 0) {
-    return Fail(ErrorCode::kCorruption, "chunk row with a digest that is not sealed");
+    return Fail(ErrorCode::kCorruption, "unsealed chunk row has a digest");
   }
   return row;
 }
@@ -280,7 +282,7 @@ Result<CrcRow> DecodeCrcRow(std::string_view key, std::string_view value) {
   Taker in(body);
   uint64_t present = in.Take<uint64_t>();
   if (body.size() != 8 + 4 * static_cast<size_t>(std::popcount(present))) {
-    return Fail(ErrorCode::kCorruption, "CRC row of wrong length");
+    return Fail(ErrorCode::kCorruption, "CRC row has an invalid length");
   }
   CrcRow row;
   for (uint32_t i = 0; i < kBlocksPerRow; ++i) {
@@ -301,7 +303,8 @@ std::string EncodeSumRow(std::string_view key, const SumRow& row) {
 Result<SumRow> DecodeSumRow(std::string_view key, std::string_view value) {
   constexpr size_t kBody = 4 * sizeof(uint64_t);
   ASSIGN_OR_RETURN(const std::string_view body, OpenRow(key, value, kBody));
-  if (body.size() != kBody) return Fail(ErrorCode::kCorruption, "sum row of wrong length");
+  if (body.size() != kBody)
+    return Fail(ErrorCode::kCorruption, "summary row has an invalid length");
   Taker in(body);
   SumRow row;
   for (uint64_t* sum : {&row.chunks, &row.blocks, &row.version_sum, &row.content_sum}) {
@@ -322,7 +325,7 @@ std::string EncodeJournalRow(std::string_view key, std::span<const std::byte> by
 Result<JournalRow> DecodeJournalRow(std::string_view key, std::string_view value) {
   ASSIGN_OR_RETURN(const std::string_view body, OpenRow(key, value, kBlockSize));
   if (key.size() != 1 + kIdBytes + sizeof(uint32_t) || body.size() != kBlockSize) {
-    return Fail(ErrorCode::kCorruption, "journal row of wrong length");
+    return Fail(ErrorCode::kCorruption, "journal row has an invalid length");
   }
   ASSIGN_OR_RETURN(const ChunkId id, ChunkIdOfKey(key.substr(0, 1 + kIdBytes)));
   return JournalRow{id, GetBig<uint32_t>(key.substr(1 + kIdBytes)), std::as_bytes(std::span(body))};
@@ -345,12 +348,13 @@ std::string EncodeScrubMark(std::string_view key, const ScrubMark& mark) {
 Result<ScrubMark> DecodeScrubMark(std::string_view key, std::string_view value) {
   constexpr size_t kBody = 1 + 3 * 8 + 4 + kIdBytes;
   ASSIGN_OR_RETURN(std::string_view body, OpenRow(key, value, kBody));
-  if (body.size() != kBody) return Fail(ErrorCode::kCorruption, "scrub mark of wrong length");
+  if (body.size() != kBody)
+    return Fail(ErrorCode::kCorruption, "scrub checkpoint has an invalid length");
   Taker in(body);
   ScrubMark mark;
   const auto flags = in.Take<uint8_t>();
   if (flags > (kUnderWayFlag | kOrderedFlag)) {
-    return Fail(ErrorCode::kNotSupported, "scrub mark of flags {}", flags);
+    return Fail(ErrorCode::kNotSupported, "scrub checkpoint has unsupported flags {}", flags);
   }
   mark.under_way = (flags & kUnderWayFlag) != 0;
   mark.ordered = (flags & kOrderedFlag) != 0;

@@ -16,7 +16,7 @@ std::string_view View(const leveldb::Slice& slice) {
 // copy of a row to mend it from, so the disk is given up and the group goes on with the others.
 Status Damaged(Status status) {
   if (status.code() != ErrorCode::kCorruption) return status;
-  return Status::Error(ErrorCode::kIoError, "the chunk index is damaged: {}", status.message());
+  return Status::Error(ErrorCode::kIoError, "the chunk index is corrupt: {}", status.message());
 }
 
 template <typename T>
@@ -222,7 +222,7 @@ Status IndexView::VisitDamage(const std::function<void(const DamagedBlock&)>& vi
     ASSIGN_OR_RETURN(const DamagedBlock damaged, Trusted(DecodeDamageKey(View(it->key()))));
     visit(damaged);
   }
-  if (!it->status().ok()) return Damaged(FromLevelDb(it->status(), "read the damage rows"));
+  if (!it->status().ok()) return Damaged(FromLevelDb(it->status(), "read the corruption rows"));
   return OkStatus();
 }
 
@@ -238,7 +238,7 @@ Status IndexView::VisitSums(std::optional<PgId> group,
     ASSIGN_OR_RETURN(const SumRow row, Trusted(DecodeSumRow(View(it->key()), View(it->value()))));
     visit(slot, row);
   }
-  if (!it->status().ok()) return Damaged(FromLevelDb(it->status(), "read the sum rows"));
+  if (!it->status().ok()) return Damaged(FromLevelDb(it->status(), "read the summary rows"));
   return OkStatus();
 }
 
@@ -273,7 +273,7 @@ Status ChunkIndex::CheckFormat(const std::function<Status()>& found_empty) {
   has_sums_ = *found == std::string(1, kSumsStoreFormat);
   if (has_sums_ || *found == std::string(1, kJournalStoreFormat)) NoteJournal();
   if (has_journal_ || *found == std::string(1, kChunkStoreFormat)) return OkStatus();
-  return Status::Error(ErrorCode::kNotSupported, "chunk index of unknown format {}",
+  return Status::Error(ErrorCode::kNotSupported, "chunk index has unknown format {}",
                        found->empty() ? -1 : int{(*found)[0]});
 }
 

@@ -42,9 +42,9 @@ Status ReplayRow(StoreParts& parts, ChunkId id, uint32_t block, std::span<const 
   absl::WriterMutexLock lock(&chunk->mu);
   ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, chunk->Row());
   if (!row || row->sealed || block >= row->chunk_size / kBlockSize) {
-    return Status::Error(ErrorCode::kIoError,
-                         "the journal has block {} of chunk {}, which is no unsealed block", block,
-                         id);
+    return Status::Error(
+        ErrorCode::kIoError,
+        "the journal contains block {} of chunk {}, which is not an unsealed block", block, id);
   }
   ASSIGN_OR_RETURN(const std::shared_ptr<File> file, OpenToChange(parts, *chunk));
   chunk->ForgetSize();

@@ -61,11 +61,12 @@ Status LinkChunk(StoreParts& parts, Chunk& source, Chunk& target, const ChunkInf
     return row && row->version == wanted.version && row->present_blocks == wanted.present_blocks;
   };
   ASSIGN_OR_RETURN(const std::optional<ChunkRow> existing, target.Row());
-  if (existing) return is_wanted(existing) ? OkStatus() : CannotLink(target.id(), "it exists");
+  if (existing)
+    return is_wanted(existing) ? OkStatus() : CannotLink(target.id(), "it already exists");
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, source.Row());
   ASSIGN_OR_RETURN(const bool has_file, parts.files.Exists(source.id()));
   if (!row || !is_wanted(row) || !has_file || parts.doubts.HasSuspects(source.id())) {
-    return CannotLink(target.id(), "its source differs here");
+    return CannotLink(target.id(), "its source differs on this disk");
   }
   // A crash would turn corrupt blocks of the unsealed target into suspects, which may be adopted.
   if (!parts.doubts.Recorded(source.id()).empty()) {

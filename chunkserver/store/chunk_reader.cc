@@ -46,10 +46,10 @@ Status VisitBlocks(Chunk& chunk, uint32_t first, std::span<std::byte> bytes, con
 Status Mismatch(StoreParts& parts, ChunkId id, uint32_t block, bool settle) {
   if (parts.doubts.IsSuspect(id, block)) {
     return Status::Error(ErrorCode::kCorruption,
-                         "chunk {} block {} is suspect after an unclean stop", id, block);
+                         "chunk {} block {} is suspect after an unclean shutdown", id, block);
   }
   if (settle) ReportDamage(parts, id, block);
-  return Status::Error(ErrorCode::kCorruption, "chunk {} block {} is damaged", id, block);
+  return Status::Error(ErrorCode::kCorruption, "chunk {} block {} is corrupt", id, block);
 }
 
 // REQUIRES: rows are added in ascending order.

@@ -133,8 +133,9 @@ Status VerifyChunk(StoreParts& parts, ChunkId id, std::span<std::byte> buffer) {
   std::shared_ptr<Chunk> chunk = parts.chunks.Get(id);
   absl::WriterMutexLock lock(&chunk->mu);
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk->Row());
-  if (!row) return Status::Error(ErrorCode::kIoError, "unsealed chunk {} has no row", id);
-  if (row->sealed) return Status::Error(ErrorCode::kIoError, "unsealed chunk {} has a seal", id);
+  if (!row) return Status::Error(ErrorCode::kIoError, "unsealed chunk {} has no index row", id);
+  if (row->sealed)
+    return Status::Error(ErrorCode::kIoError, "chunk {} is listed as unsealed but is sealed", id);
   ChunkProof proof(parts, *chunk, buffer);
   RETURN_IF_ERROR(proof.Run());
   size_t suspects = 0;
@@ -146,11 +147,12 @@ Status VerifyChunk(StoreParts& parts, ChunkId id, std::span<std::byte> buffer) {
       ++suspects;
     }
   }
-  if (suspects > 0) LOG_WARN("suspect after an unclean stop chunk={} blocks={}", id, suspects);
+  if (suspects > 0)
+    LOG_WARN("suspect blocks found after an unclean shutdown chunk={} blocks={}", id, suspects);
   // What a crash left of a change whose row it took away. A later write beside it, cut short by the
   // next loss of power, would bring it back in a block that is then accepted as it is.
   if (!proof.stray().empty()) {
-    LOG_INFO("bytes without a row erased chunk={} blocks={}", id, proof.stray().size());
+    LOG_INFO("erased data that has no index row chunk={} blocks={}", id, proof.stray().size());
     RETURN_IF_ERROR(EraseBlocks(parts, *chunk, proof.stray()));
   }
   // Without a file, a later start could take one of an earlier chunk back from aside/.

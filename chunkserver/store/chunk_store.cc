@@ -302,8 +302,8 @@ Status CheckRead(ChunkId id, const FileState& file, uint32_t offset, uint32_t le
   RETURN_IF_ERROR(CheckFileState(file));
   if (offset % kBlockSize != 0 || length % kBlockSize != 0 || length == 0 ||
       uint64_t{offset} + length > file.chunk_size) {
-    return Status::Error(ErrorCode::kInvalidArgument, "read of {} bytes at {} of chunk {}", length,
-                         offset, id);
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid read of {} bytes at offset {} of chunk {}", length, offset, id);
   }
   return OkStatus();
 }
@@ -404,10 +404,11 @@ Result<std::vector<ChunkInfo>> LocalChunkStore::InfosOf(const IndexView& view,
 // REQUIRES: the chunk's lock is held.
 Result<SharedChunk> LocalChunkStore::ShareLocked(Chunk& chunk, const FileState& file) {
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk.Row());
-  if (!row) return Fail(ErrorCode::kChunkMissing, "no chunk {} here", chunk.id());
+  if (!row) return Fail(ErrorCode::kChunkMissing, "chunk {} is not on this disk", chunk.id());
   RETURN_IF_ERROR(CheckFits(chunk.id(), *row, file));
   if (MissedCut(chunk.id(), *row, file) || parts_.doubts.HasSuspects(chunk.id())) {
-    return Fail(ErrorCode::kBusy, "chunk {} is to be changed before it is read", chunk.id());
+    return Fail(ErrorCode::kBusy, "chunk {} must be truncated or verified before it is read",
+                chunk.id());
   }
   Result<std::optional<ChunkBlocks>> blocks = BlocksOf(parts_, chunk);
   RETURN_IF_ERROR(blocks);
@@ -423,7 +424,7 @@ Result<SharedChunk> LocalChunkStore::Share(ChunkId id, const FileState& file) {
   RETURN_IF_ERROR(CheckFileState(file));
   std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
   if (!chunk->mu.ReaderTryLock()) {
-    return Fail(ErrorCode::kBusy, "chunk {} is being changed", id);
+    return Fail(ErrorCode::kBusy, "chunk {} is being modified", id);
   }
   Result<SharedChunk> shared = ShareLocked(*chunk, file);
   chunk->mu.ReaderUnlock();
@@ -436,12 +437,13 @@ Result<ChunkRead> LocalChunkStore::FetchLocked(Chunk& chunk, uint32_t first_bloc
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk.Row());
   if (!row) {
     ASSIGN_OR_RETURN(const bool is_salvaged, salvaged_.Has(chunk.id()));
-    if (is_salvaged) return Fail(ErrorCode::kCorruption, "chunk {} has lost its rows", chunk.id());
-    return Fail(ErrorCode::kChunkMissing, "no chunk {} here", chunk.id());
+    if (is_salvaged)
+      return Fail(ErrorCode::kCorruption, "the index rows of chunk {} are missing", chunk.id());
+    return Fail(ErrorCode::kChunkMissing, "chunk {} is not on this disk", chunk.id());
   }
   if (count == 0 || uint64_t{first_block} + count > row->chunk_size / kBlockSize) {
-    return Fail(ErrorCode::kInvalidArgument, "blocks {} + {} of chunk {}", first_block, count,
-                chunk.id());
+    return Fail(ErrorCode::kInvalidArgument, "invalid block range (first {}, count {}) in chunk {}",
+                first_block, count, chunk.id());
   }
   Result<ChunkRead> read = ReadBlocks(parts_, chunk, first_block, count, settle);
   if (read.has_value()) read->version = row->version;
@@ -466,7 +468,7 @@ Result<ChunkRead> LocalChunkStore::FetchUnverified(ChunkId id, uint32_t first_bl
   std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
   absl::ReaderMutexLock lock(&chunk->mu);
   ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, Noted(chunk->Row()));
-  if (!row) return Fail(ErrorCode::kChunkMissing, "no chunk {} here", id);
+  if (!row) return Fail(ErrorCode::kChunkMissing, "chunk {} is not on this disk", id);
   ChunkRead read;
   read.data = Payload::Allocate(size_t{count} * kBlockSize);
   const uint64_t offset = uint64_t{first_block} * kBlockSize;
@@ -512,7 +514,8 @@ Result<std::unique_ptr<ChunkIndex>> OpenIndex(const ChunkStoreOptions& options, 
                                       : OpenIndexDatabase(directory, database_options));
   return ChunkIndex::Open(std::move(database), [&] {
     if (!was_used) return OkStatus();
-    return salvage.Begin(Status::Error(ErrorCode::kCorruption, "{} has lost all rows", directory));
+    return salvage.Begin(
+        Status::Error(ErrorCode::kCorruption, "all index rows of {} are missing", directory));
   });
 }
 

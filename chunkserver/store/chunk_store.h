@@ -282,7 +282,7 @@ class ChunkStore {
   // Costs what has changed and not what is stored. It forgets changes that are old or many, and
   // those before the start. `also` are listed in any case. kNotSupported: see EnableSums.
   virtual Result<GroupChanges> ListChanges(PgId /*group*/, std::span<const ChunkId> /*also*/) {
-    return Fail(ErrorCode::kNotSupported, "this store keeps no sums");
+    return Fail(ErrorCode::kNotSupported, "this store does not keep group summaries");
   }
   // All chunks after `after` in order of id, whatever their group, at most `limit`.
   virtual Result<std::vector<StoredChunk>> ListStored(std::optional<ChunkId> after,

@@ -16,14 +16,15 @@ namespace {
 Status CheckPieces(ChunkId id, uint64_t offset, std::span<const std::byte> data,
                    std::span<const uint32_t> crcs) {
   if (crcs.size() != CountPieces(offset, data.size())) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{} CRCs for {} bytes at {} of chunk {}",
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "wrong number of checksums: {} for {} bytes at offset {} of chunk {}",
                          crcs.size(), data.size(), offset, id);
   }
   return VisitPieces(
       offset, data, [&](size_t index, uint64_t at, std::span<const std::byte> bytes) {
         if (Crc32c(bytes) == crcs[index]) return OkStatus();
         return Status::Error(ErrorCode::kCorruption,
-                             "bytes at {} for chunk {} do not match their CRC", at, id);
+                             "checksum mismatch in the data at offset {} for chunk {}", at, id);
       });
 }
 
@@ -104,8 +105,9 @@ Status CheckWrite(const ChunkWrite& write) {
   RETURN_IF_ERROR(CheckChunkId(write.id));
   RETURN_IF_ERROR(CheckFileState(write.file));
   if (write.data.empty() || uint64_t{write.offset} + write.data.size() > write.file.chunk_size) {
-    return Status::Error(ErrorCode::kInvalidArgument, "write of {} bytes at {} of chunk {}",
-                         write.data.size(), write.offset, write.id);
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid write of {} bytes at offset {} of chunk {}", write.data.size(),
+                         write.offset, write.id);
   }
   return CheckPieces(write.id, write.offset, write.data, write.crcs);
 }
@@ -114,8 +116,9 @@ Status MeetFile(StoreParts& parts, Chunk& chunk, const ChunkWrite& write) {
   ASSIGN_OR_RETURN(std::optional<ChunkRow> row, chunk.Row());
   if (!row) return OkStatus();
   if (row->group != write.group) {
-    return Status::Error(ErrorCode::kInvalidArgument, "chunk {} belongs to group {}, not {}",
-                         write.id, row->group, write.group);
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "chunk {} belongs to placement group {}, not {}", write.id, row->group,
+                         write.group);
   }
   RETURN_IF_ERROR(CheckFits(write.id, *row, write.file));
   return ApplyMissedCuts(parts, chunk, write.file);
@@ -169,14 +172,15 @@ Status CheckInstall(const BlockInstall& install) {
   RETURN_IF_ERROR(CheckChunkSize(install.chunk_size));
   const uint64_t offset = uint64_t{install.first_block} * kBlockSize;
   if (install.data.size() % kBlockSize != 0 || offset + install.data.size() > install.chunk_size) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{} bytes to install at block {} of chunk {}",
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "cannot install {} bytes at block {} of chunk {}: invalid range",
                          install.data.size(), install.first_block, install.info.id);
   }
   const uint32_t blocks = install.chunk_size / kBlockSize;
   for (uint32_t block : install.absent_blocks) {
     if (block >= blocks) {
-      return Status::Error(ErrorCode::kInvalidArgument, "absent block {} of chunk {}", block,
-                           install.info.id);
+      return Status::Error(ErrorCode::kInvalidArgument, "absent block {} is outside chunk {}",
+                           block, install.info.id);
     }
   }
   return CheckPieces(install.info.id, offset, install.data, install.crcs);

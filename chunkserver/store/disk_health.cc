@@ -43,7 +43,7 @@ Status DiskHealth::Fail(const Status& cause) {
   {
     absl::MutexLock lock(&mu_);
     if (end_.code() == ErrorCode::kDiskFailed) return end_;
-    end_ = Status::Error(ErrorCode::kDiskFailed, "the disk is out of use: {}", cause.message());
+    end_ = Status::Error(ErrorCode::kDiskFailed, "the disk is out of service: {}", cause.message());
     end = end_;
     ended_.store(true, std::memory_order_release);
   }
@@ -69,7 +69,7 @@ Status RoomGuard::AdmitFile(bool ordered) {
   ASSIGN_OR_RETURN(const DiskSpace space, Look());
   const uint64_t reserve = InodeReserveOf(space.total_inodes) / (ordered ? kIndexPart : 1);
   if (space.total_inodes == 0 || space.available_inodes > reserve) return OkStatus();
-  return Status::Error(ErrorCode::kNoSpace, "disk of {} is full: {} inodes left, {} are kept free",
+  return Status::Error(ErrorCode::kNoSpace, "the disk at {} is full: {} inodes left, {} reserved",
                        directory_, space.available_inodes, reserve);
 }
 
@@ -82,9 +82,8 @@ Status RoomGuard::Admit(size_t size_bytes, bool ordered) {
   const uint64_t reserve = ordered ? kept_for_ordered / kIndexPart : kept_for_ordered;
   if (space.available_bytes < reserve + size_bytes) {
     unasked_bytes_ = 0;
-    return Status::Error(ErrorCode::kNoSpace,
-                         "disk of {} is full: {} bytes left, {} are kept free", directory_,
-                         space.available_bytes, reserve);
+    return Status::Error(ErrorCode::kNoSpace, "the disk at {} is full: {} bytes left, {} reserved",
+                         directory_, space.available_bytes, reserve);
   }
   const uint64_t taken = kept_for_ordered + size_bytes;
   const uint64_t free = space.available_bytes > taken ? space.available_bytes - taken : 0;

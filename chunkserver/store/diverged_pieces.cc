@@ -81,7 +81,7 @@ Result<std::optional<v1::DivergedPiece>> DivergedPieces::Load(ChunkId id, uint32
   v1::DivergedPiece piece;
   if (!contents.starts_with(Sha256(body)) || !piece.ParseFromString(body) || IdOf(piece) != id ||
       piece.number() != *next) {
-    return Fail(ErrorCode::kCorruption, "{} is damaged", path);
+    return Fail(ErrorCode::kCorruption, "{} is corrupt", path);
   }
   return piece;
 }

@@ -31,7 +31,7 @@ Status SweepAtStart(StoreParts& parts, Salvage& salvage) {
     }
     count += without_row.size();
   }
-  if (count > 0) LOG_INFO("files without an index row set aside count={}", count);
+  if (count > 0) LOG_INFO("quarantined files without an index row count={}", count);
   return OkStatus();
 }
 
@@ -46,7 +46,7 @@ Result<bool> SweepFile(StoreParts& parts, Chunk& chunk) {
   RETURN_IF_ERROR(SetFileAside(parts, chunk.id()));
   parts.files.NoteMovedAway(chunk.id());
   parts.aside_may_hold_files = true;
-  LOG_INFO("file without an index row set aside chunk={}", chunk.id());
+  LOG_INFO("quarantined a file without an index row chunk={}", chunk.id());
   return true;
 }
 

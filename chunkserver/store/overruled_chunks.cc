@@ -87,12 +87,12 @@ Status CopyChunkAside(StoreParts& parts, Chunk& chunk) {
   Status copied = WriteAsideCopy(parts, chunk, aside);
   if (copied.code() == ErrorCode::kExists) return OkStatus();  // It was copied within this second.
   if (copied.code() == ErrorCode::kNoSpace) {
-    LOG_WARN("no room to keep a chunk before it is overwritten chunk={}", chunk.id());
+    LOG_WARN("no space to back up a chunk before overwriting it chunk={}", chunk.id());
     return OkStatus();
   }
   if (copied.ok()) {
     parts.reclaimable_bytes += uint64_t{row->present_blocks} * kBlockSize;
-    LOG_WARN("chunk kept before it is overwritten by another copy chunk={} pg={} file={}",
+    LOG_WARN("backed up a chunk before overwriting it from another replica chunk={} pg={} file={}",
              chunk.id(), row->group, AsideFileName(aside));
   }
   return copied;
@@ -122,7 +122,7 @@ Result<size_t> FreeAsideIfShort(ChunkFiles& files) {
     const Status removed = files.RemoveAside(kept[deleted]);
     if (removed.code() != ErrorCode::kNotFound) RETURN_IF_ERROR(removed);
   }
-  if (deleted > 0) LOG_WARN("chunks that were set aside deleted to make room count={}", deleted);
+  if (deleted > 0) LOG_WARN("deleted quarantined chunks to free space count={}", deleted);
   return deleted;
 }
 

@@ -142,7 +142,7 @@ Status Salvage::Copy(ChunkId id, const std::string& path) {
   const Status copied = CopySparsely(**from, *to);
   if (!copied.ok()) {
     RETURN_IF_ERROR(files_.Remove(copy_path));
-    return Status::Error(copied.code(), "the index is damaged, and {} cannot be saved: {}", path,
+    return Status::Error(copied.code(), "the index is corrupt, and {} cannot be saved: {}", path,
                          copied.message());
   }
   ++file_count_;
@@ -152,8 +152,8 @@ Status Salvage::Copy(ChunkId id, const std::string& path) {
 Status Salvage::Finish() {
   if (file_count_ > 0) {
     LOG_ERROR(
-        "chunk files that the damaged index does not describe were saved, and stay until you "
-        "delete them. They may be the only copy of data that cannot be read folder={} files={}",
+        "saved chunk files that are missing from the corrupt index. They are kept until you delete "
+        "them, and may be the only copy of unreadable data folder={} files={}",
         folder_, file_count_);
   }
   RETURN_IF_ERROR(files_.Remove(marker_));

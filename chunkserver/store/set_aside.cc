@@ -17,7 +17,7 @@ namespace {
 Status CheckUntouched(const StoreParts& parts, ChunkId id, const ChunkRow& row) {
   const bool young = parts.clock.Now() - parts.opened < timing::kSealIdle;
   if (row.sealed && !young) return OkStatus();
-  return Status::Error(ErrorCode::kBusy, "chunk {} may have been changed a moment ago", id);
+  return Status::Error(ErrorCode::kBusy, "chunk {} may have been modified recently", id);
 }
 
 // A file that was set aside earlier in the same second is not replaced.
@@ -71,7 +71,7 @@ Result<bool> SetChunkAside(StoreParts& parts, Chunk& chunk, PgId group, bool onl
   if (moved) RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncMoveAside(chunk.id())));
   // The file has gone, so the store must not go on with its rows.
   RETURN_IF_ERROR(parts.health.Fatal(RemoveRows(parts, chunk, *row, /*sync=*/true)));
-  LOG_WARN("chunk of no file set aside chunk={} pg={} bytes={} file={}", chunk.id(), group,
+  LOG_WARN("quarantined an orphaned chunk chunk={} pg={} bytes={} file={}", chunk.id(), group,
            uint64_t{row->present_blocks} * kBlockSize, AsideFileName(aside));
   return true;
 }
@@ -85,7 +85,7 @@ Status SetFileAside(StoreParts& parts, ChunkId id) {
   const Status moved = internal::StatusOf(parts.files.MoveAside(aside));
   if (moved.code() != ErrorCode::kNoSpace) return moved;
   // It must not stay where a new chunk would find it, and a full disk must be able to start.
-  LOG_WARN("no room to set a file without a row aside, it is deleted chunk={}", id);
+  LOG_WARN("no space to quarantine a file without an index row; deleting it chunk={}", id);
   return parts.files.Remove(id);
 }
 
@@ -101,7 +101,7 @@ Status TakeBackHalfSetAside(StoreParts& parts) {
     if (!needs_file) continue;
     RETURN_IF_ERROR(internal::StatusOf(parts.files.MoveBack(file)));
     RETURN_IF_ERROR(parts.health.Fatal(parts.files.SyncMoveBack(file.id)));
-    LOG_INFO("chunk was being set aside, it is back chunk={}", file.id);
+    LOG_INFO("restored a chunk after an interrupted quarantine chunk={}", file.id);
   }
   return OkStatus();
 }
@@ -121,7 +121,7 @@ Status RemoveOldAside(StoreParts& parts) {
     const Status removed = parts.files.RemoveAside(file);
     if (removed.code() == ErrorCode::kNotFound) continue;  // by hand
     RETURN_IF_ERROR(removed);
-    LOG_INFO("chunk set aside a day ago deleted chunk={}", file.id);
+    LOG_INFO("deleted a chunk after one day in quarantine chunk={}", file.id);
   }
   return files.empty() && parts.reclaimable_bytes == 0 ? OkStatus() : MeasureAside(parts);
 }

@@ -27,7 +27,7 @@ size_t OpenFileBudget(int wanted) {
 void ReportDamage(StoreParts& parts, ChunkId id, uint32_t block) {
   if (parts.doubts.AddDamaged(id, block)) {
     ++parts.checksum_errors;
-    LOG_ERROR("block does not match its CRC chunk={} block={}", id, block);
+    LOG_ERROR("block checksum mismatch chunk={} block={}", id, block);
   }
   if (!parts.index->has_fault_records() || parts.doubts.IsRecorded(id, block)) return;
   IndexBatch batch;
@@ -45,7 +45,7 @@ Status SyncDamageRows(StoreParts& parts) {
 
 Status CheckChunkId(ChunkId id) {
   if (id.inode.value != 0) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "chunk {} of no inode", id);
+  return Status::Error(ErrorCode::kInvalidArgument, "chunk {} has no inode number", id);
 }
 
 Status CheckChunkSize(uint32_t chunk_size) {
@@ -61,7 +61,7 @@ Status CheckChunkSize(uint32_t chunk_size) {
 Status CheckFileState(const FileState& file) {
   RETURN_IF_ERROR(CheckChunkSize(file.chunk_size));
   if (file.cuts.size() > kMaxCuts) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{} cuts, at most {} are allowed",
+    return Status::Error(ErrorCode::kInvalidArgument, "too many truncations: {} (maximum {})",
                          file.cuts.size(), kMaxCuts);
   }
   const FileCut* before = nullptr;
@@ -69,8 +69,9 @@ Status CheckFileState(const FileState& file) {
     const bool grows =
         before == nullptr || (cut.generation > before->generation && cut.length >= before->length);
     if (!grows || cut.generation > file.generation) {
-      return Status::Error(ErrorCode::kInvalidArgument, "cut {} at {} is out of order",
-                           cut.generation, cut.length);
+      return Status::Error(ErrorCode::kInvalidArgument,
+                           "truncation {} at offset {} is out of order", cut.generation,
+                           cut.length);
     }
     before = &cut;
   }
@@ -84,8 +85,8 @@ Status CheckFits(ChunkId id, const ChunkRow& row, const FileState& file) {
   }
   if (row.stamp > file.generation) {
     return Status::Error(ErrorCode::kStaleGeneration,
-                         "chunk {} is of generation {}, the caller knows {}", id, row.stamp,
-                         file.generation);
+                         "chunk {} is at generation {}, but the request has generation {}", id,
+                         row.stamp, file.generation);
   }
   return OkStatus();
 }

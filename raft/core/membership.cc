@@ -141,7 +141,7 @@ std::string Encode(const Membership& membership) {
 Result<Membership> DecodeMembership(std::string_view bytes) {
   Membership membership;
   if (bytes.empty() || bytes.front() != static_cast<char>(kFormat)) {
-    return Fail(ErrorCode::kCorruption, "a membership of {} bytes and unknown format",
+    return Fail(ErrorCode::kCorruption, "membership record of {} bytes has an unknown format",
                 bytes.size());
   }
   Parser parser(bytes.substr(1));
@@ -149,7 +149,8 @@ Result<Membership> DecodeMembership(std::string_view bytes) {
   membership.outgoing = parser.TakeMembers();
   membership.learners = parser.TakeMembers();
   if (!parser.Finished()) {
-    return Fail(ErrorCode::kCorruption, "a membership of {} bytes does not parse", bytes.size());
+    return Fail(ErrorCode::kCorruption, "cannot parse a membership record of {} bytes",
+                bytes.size());
   }
   return membership;
 }

@@ -8,19 +8,22 @@ namespace cairn::raft {
 
 Status Core::CheckChange(const Members& voters, const Members& learners) const {
   const Leader* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr) return Status(ErrorCode::kNotLeader, "not leading");
-  if (voters.empty()) return Status(ErrorCode::kInvalidArgument, "a group without voters");
+  if (leader == nullptr) return Status(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (voters.empty())
+    return Status(ErrorCode::kInvalidArgument, "the group must have at least one voter");
   for (const auto& [id, address] : learners) {
     if (voters.contains(id)) {
-      return Status::Error(ErrorCode::kInvalidArgument, "{} as voter and as learner", id);
+      return Status::Error(ErrorCode::kInvalidArgument,
+                           "metaserver {} cannot be both a voter and a learner", id);
     }
   }
   if (membership().IsJoint() || memberships_.back().index > commit_) {
-    return Status(ErrorCode::kBusy, "a change of membership is under way");
+    return Status(ErrorCode::kBusy, "a membership change is in progress");
   }
   // Until then an earlier leader's change may still be found committed.
-  if (commit_ < leader->first_own) return Status(ErrorCode::kBusy, "just elected");
-  if (leader->transfer) return Status(ErrorCode::kBusy, "leadership is being handed over");
+  if (commit_ < leader->first_own)
+    return Status(ErrorCode::kBusy, "the leader was just elected; try again");
+  if (leader->transfer) return Status(ErrorCode::kBusy, "a leadership transfer is in progress");
   return OkStatus();
 }
 

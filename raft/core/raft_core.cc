@@ -193,8 +193,9 @@ void Core::BecomeFollower(Term term, ServerId leader, Time now) {
 
 Result<LogIndex> Core::Propose(std::string command, Time now) {
   Leader* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr || !failure_.ok()) return Fail(ErrorCode::kNotLeader, "not leading");
-  if (leader->transfer) return Fail(ErrorCode::kBusy, "leadership is being handed over");
+  if (leader == nullptr || !failure_.ok())
+    return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (leader->transfer) return Fail(ErrorCode::kBusy, "a leadership transfer is in progress");
   if (leader->unapplied_bytes > options_.max_unapplied_bytes) {
     return Fail(ErrorCode::kBusy, "{} bytes of proposals are not yet applied",
                 leader->unapplied_bytes);

@@ -7,16 +7,17 @@ namespace cairn::raft {
 
 Status Core::TransferLeadership(ServerId target, Time now) {
   Leader* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr) return Status(ErrorCode::kNotLeader, "not leading");
-  if (leader->transfer) return Status(ErrorCode::kBusy, "leadership is being handed over");
+  if (leader == nullptr) return Status(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (leader->transfer) return Status(ErrorCode::kBusy, "a leadership transfer is in progress");
   if (target == ServerId()) target = FurthestVoter(now);
   if (target == ServerId()) return WhyNobodyCanLead(now);
   const auto peer = leader->peers.find(target);
   if (peer == leader->peers.end() || !membership().voters.contains(target)) {
-    return Status::Error(ErrorCode::kNotFound, "there is no other voter {}", target);
+    return Status::Error(ErrorCode::kNotFound, "metaserver {} is not one of the other voters",
+                         target);
   }
   if (!IsActive(peer->second, now)) {
-    return Status::Error(ErrorCode::kBelowMinActive, "metaserver {} is not heard", target);
+    return Status::Error(ErrorCode::kBelowMinActive, "metaserver {} is unreachable", target);
   }
   if (IsQuiet(target, now)) {
     return Status::Error(ErrorCode::kUnavailable, "metaserver {} has only just started", target);
@@ -34,7 +35,7 @@ Status Core::WhyNobodyCanLead(Time now) const {
     if (!membership().voters.contains(id) || !IsActive(peer, now)) continue;
     return Status::Error(ErrorCode::kUnavailable, "metaserver {} has only just started", id);
   }
-  return Status(ErrorCode::kBelowMinActive, "no other voter is heard");
+  return Status(ErrorCode::kBelowMinActive, "no other voter is reachable");
 }
 
 // Has it answered this leader, and lately?

@@ -107,11 +107,11 @@ Result<LogFacts> LoadLogFacts(FileSystem& files, const std::string& path) {
   const std::optional<uint64_t> format =
       text.size() <= kMaxFactsBytes ? FormatOf(text) : std::nullopt;
   if (format && *format != kFormat) {
-    return Fail(ErrorCode::kNotSupported, "{} has format {}, this program knows format {}", path,
-                *format, kFormat);
+    return Fail(ErrorCode::kNotSupported, "{} has format {}, but this program supports format {}",
+                path, *format, kFormat);
   }
   std::optional<LogFacts> facts = format ? Decode(text) : std::nullopt;
-  if (!facts) return Fail(ErrorCode::kCorruption, "{}: damaged", path);
+  if (!facts) return Fail(ErrorCode::kCorruption, "{} is corrupt", path);
   return *std::move(facts);
 }
 

@@ -10,14 +10,15 @@ namespace {
 Status CheckWhole(const LogFindings& found, LogIndex applied) {
   if (found.facts && found.has_segments) return OkStatus();
   if (found.has_segments) {
-    return Status::Error(ErrorCode::kCorruption, "the log's facts are gone, its entries are not");
+    return Status::Error(ErrorCode::kCorruption,
+                         "the log has entries, but its 'facts' file is missing");
   }
   // A start that was interrupted leaves facts alone, but it has promised nothing yet.
   const bool promised = found.facts && found.facts->hard_state != raft::HardState{};
   if (promised || applied.value > 0) {
-    return Status::Error(ErrorCode::kCorruption,
-                         "the log is gone, not what it promised nor the state (applied {})",
-                         applied);
+    return Status::Error(
+        ErrorCode::kCorruption,
+        "the log is missing, but a recorded term or applied state exists (applied {})", applied);
   }
   return OkStatus();
 }
@@ -26,9 +27,10 @@ Status CheckWhole(const LogFindings& found, LogIndex applied) {
 Status CheckNothingLost(const LogFindings& found, LogIndex applied) {
   RETURN_IF_ERROR(found.damage);
   if (found.first.value <= applied.value + 1) return OkStatus();
-  return Status::Error(ErrorCode::kCorruption,
-                       "the state ends at entry {}, the log begins at {}: entries are lost",
-                       applied, found.first);
+  return Status::Error(
+      ErrorCode::kCorruption,
+      "log entries are missing: the state ends at entry {}, but the log begins at {}", applied,
+      found.first);
 }
 
 }  // namespace

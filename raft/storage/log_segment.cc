@@ -30,7 +30,7 @@ Result<std::string> ReadAt(File& file, size_t offset, size_t size_bytes) {
 Result<std::string> ReadWhole(File& file, const std::string& path) {
   ASSIGN_OR_RETURN(uint64_t size_bytes, file.Size());
   if (size_bytes > kMaxSegmentBytes) {
-    return Fail(ErrorCode::kCorruption, "{}: no segment has {} bytes", path, size_bytes);
+    return Fail(ErrorCode::kCorruption, "{}: invalid segment size of {} bytes", path, size_bytes);
   }
   return ReadAt(file, 0, size_bytes);
 }
@@ -90,13 +90,13 @@ Result<LogSegment::Loaded> LogSegment::Load(FileSystem& files, const std::string
   std::optional<log_format::SegmentHeader> header = log_format::DecodeSegmentHeader(bytes);
   // A segment gets its name after its header is on disk, so this cannot be a torn write.
   if (!header || header->first_index != first_index) {
-    return Fail(ErrorCode::kCorruption, "{} at 0: damaged segment header", path);
+    return Fail(ErrorCode::kCorruption, "{} at 0: corrupt segment header", path);
   }
   SegmentScan scan = ScanSegment(bytes, *header, limits);
   std::unique_ptr<LogSegment> segment(
       new LogSegment(std::move(file), path, *header, std::max(capacity_bytes, bytes.size())));
   if (scan.torn) {
-    LOG_WARN("torn record at the end of the log is cut path={} at={} index={}", path, scan.end,
+    LOG_WARN("truncated a torn record at the end of the log path={} at={} index={}", path, scan.end,
              first_index.value + scan.offsets.size());
   }
   segment->Adopt(std::move(scan.offsets), scan.end);
@@ -190,7 +190,7 @@ Result<std::vector<LogEntry>> LogSegment::Read(const Range& range) const {
     if (at < bytes.size()) record = log_format::DecodeRecord(std::string_view(bytes).substr(at),
                                                              seed());
     if (!record || record->index != index) {
-      return Fail(ErrorCode::kCorruption, "{} at {}: entry {} is damaged", path_, range.begin + at,
+      return Fail(ErrorCode::kCorruption, "{} at {}: entry {} is corrupt", path_, range.begin + at,
                   index);
     }
     entries.push_back({record->term, index, std::string(record->command), record->kind});

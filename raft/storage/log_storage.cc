@@ -213,7 +213,8 @@ Status LogStorage::Adopt(ServerId self, std::string founders) {
                          directory_, facts_.self, last_index());
   }
   if (founders.size() > kMaxFoundersBytes) {
-    return Status::Error(ErrorCode::kTooLarge, "founders of {} bytes", founders.size());
+    return Status::Error(ErrorCode::kTooLarge, "initial membership too large: {} bytes",
+                         founders.size());
   }
   LogFacts facts = facts_;
   facts.self = self;

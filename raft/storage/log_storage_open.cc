@@ -13,16 +13,18 @@ namespace {
 
 void Tell(const LogFindings& found, const RecoveryPlan& plan, const std::string& directory) {
   if (plan.begin_at && plan.facts.lost >= *plan.begin_at) {
-    LOG_WARN("log entries are lost, they must be fetched again directory={} ends={} reached={} "
-             "cause={}", directory, plan.facts.synced, plan.facts.lost, found.damage);
+    LOG_WARN(
+        "log entries are lost and must be fetched again directory={} ends={} reached={} cause={}",
+        directory, plan.facts.synced, plan.facts.lost, found.damage);
   } else if (found.has_segments && plan.begins_log) {
-    LOG_INFO("log begins anew behind the state directory={} first={} had_ended={}", directory,
-             *plan.begin_at, found.last);
+    LOG_INFO("restarting the log after the applied state directory={} first={} had_ended={}",
+             directory, *plan.begin_at, found.last);
   } else if (!found.damage.ok()) {
-    LOG_WARN("damaged log entries are forgotten, the state has them directory={} first={} cause={}",
-             directory, found.first, found.damage);
+    LOG_WARN(
+        "discarded corrupt log entries that are already applied directory={} first={} cause={}",
+        directory, found.first, found.damage);
   } else if (found.is_harmed) {
-    LOG_WARN("the facts of the log are older than its entries directory={}", directory);
+    LOG_WARN("the log's 'facts' file is older than its entries directory={}", directory);
   }
 }
 

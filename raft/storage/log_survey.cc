@@ -125,10 +125,10 @@ class Surveyor {
     const LogIndex behind(loaded->segment->last_index().value + 1);
     Adopt(*std::move(loaded));
     if (!damaged_at) return next || behind > applied_ ? OkStatus() : TakeShort(candidate);
-    return TakeDamaged(candidate, next,
-                       Status::Error(ErrorCode::kCorruption,
-                                     "{} at {}: entry {} was on disk and is damaged or gone",
-                                     candidate.path, *damaged_at, behind));
+    return TakeDamaged(
+        candidate, next,
+        Status::Error(ErrorCode::kCorruption, "{} at {}: synced entry {} is corrupt or missing",
+                      candidate.path, *damaged_at, behind));
   }
 
   void Adopt(LogSegment::Loaded loaded) {
@@ -156,7 +156,7 @@ class Surveyor {
   // record, of another life of the file perhaps, proves nothing. Whole records of this life do.
   Status TakeShort(const Candidate& candidate) {
     found().damage = Status::Error(ErrorCode::kCorruption,
-                                   "{}: the log ends at {}, entries up to {} are applied",
+                                   "{}: the log ends at {}, but entries up to {} are applied",
                                    candidate.path, found().last, applied_);
     found().cut_short = true;
     ASSIGN_OR_RETURN(const std::string bytes, LoadSegmentBytes(files_, candidate.path));

@@ -22,11 +22,12 @@ Status RemoveIfThere(FileSystem& files, const std::string& path) {
 Status IncomingSnapshot::Check(uint64_t offset, std::string_view data) const {
   RETURN_IF_ERROR(failure_);
   if (complete_ || offset != next_offset_) {
-    return Status::Error(ErrorCode::kInvalidArgument, "a piece at {}, the next one is at {}",
-                         offset, next_offset_);
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "received snapshot data at offset {}, expected offset {}", offset,
+                         next_offset_);
   }
   if (data.size() > kMaxPieceBytes) {
-    return Status::Error(ErrorCode::kTooLarge, "a piece of {} bytes", data.size());
+    return Status::Error(ErrorCode::kTooLarge, "snapshot part too large: {} bytes", data.size());
   }
   return OkStatus();
 }
@@ -43,7 +44,8 @@ Status IncomingSnapshot::Take(uint64_t offset, std::string_view data, bool last)
 Status IncomingSnapshot::Absorb(std::string_view data) {
   RETURN_IF_ERROR(decoder_.Feed(data));
   if (decoder_.point() != nullptr && *decoder_.point() != expected_) {
-    return Status::Error(ErrorCode::kCorruption, "a snapshot of {} where that of {} was expected",
+    return Status::Error(ErrorCode::kCorruption,
+                         "received a snapshot at index {}, expected index {}",
                          decoder_.point()->index, expected_.index);
   }
   next_offset_ += data.size();
@@ -70,7 +72,7 @@ Status IncomingSnapshot::WriteBuffered() {
 
 Status IncomingSnapshot::Finish() {
   if (!decoder_.finished()) {
-    return Status::Error(ErrorCode::kCorruption, "the snapshot ends at {}, too early",
+    return Status::Error(ErrorCode::kCorruption, "the snapshot is truncated at offset {}",
                          next_offset_);
   }
   RETURN_IF_ERROR(WriteBuffered());
@@ -110,7 +112,7 @@ Status SnapshotFileReader::ReadOn() {
   auto out = std::as_writable_bytes(std::span(bytes.data(), bytes.size()));
   ASSIGN_OR_RETURN(const size_t got, file_->Read(offset_, out));
   if (got == 0 && !decoder_.finished()) {
-    return Status::Error(ErrorCode::kCorruption, "{} at {}: the file ends too early", path_,
+    return Status::Error(ErrorCode::kCorruption, "{} at {}: unexpected end of file", path_,
                          offset_);
   }
   at_end_ = got == 0;

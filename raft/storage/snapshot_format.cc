@@ -50,8 +50,9 @@ bool ForEachRow(std::string_view rows, const OnRow& on_row, uint64_t& count) {
 Result<size_t> DecodeEnd(std::string_view bytes, Chain& chain, BlockCount& count) {
   if (bytes.size() < kEndBytes) return size_t{0};
   const std::string_view contents = bytes.substr(kBlockHeaderBytes, sizeof(uint64_t));
-  if (Get<uint32_t>(bytes, 4) != Continue(chain, 0, contents)) return Bad("checksum of the end");
-  if (Get<uint64_t>(contents, 0) != count.rows) return Bad("count of rows");
+  if (Get<uint32_t>(bytes, 4) != Continue(chain, 0, contents))
+    return Bad("trailer checksum mismatch");
+  if (Get<uint64_t>(contents, 0) != count.rows) return Bad("row count mismatch");
   chain.crc = Get<uint32_t>(bytes, 4);
   count.ended = true;
   return kEndBytes;
@@ -79,15 +80,16 @@ Result<size_t> DecodeHead(std::string_view bytes, raft::SnapshotPoint& point, Ch
   if (bytes.size() < kHeadBytes) return size_t{0};
   if (Get<uint64_t>(bytes, 0) != kMagic) return Bad("not a snapshot");
   if (const auto version = Get<uint32_t>(bytes, 8); version != kVersion) {
-    return Fail(ErrorCode::kNotSupported, "a snapshot of format {}, this program knows format {}",
-                version, kVersion);
+    return Fail(ErrorCode::kNotSupported,
+                "the snapshot has format {}, but this program supports format {}", version,
+                kVersion);
   }
   const size_t membership_bytes = Get<uint32_t>(bytes, 12);
-  if (membership_bytes > kMaxMembershipBytes) return Bad("length of the membership");
+  if (membership_bytes > kMaxMembershipBytes) return Bad("invalid membership length");
   if (bytes.size() < kHeadBytes + membership_bytes) return size_t{0};
   const size_t checked = kBeforeMembership + membership_bytes;
   const uint32_t crc = Crc32c(bytes.data(), checked);
-  if (Get<uint32_t>(bytes, checked) != crc) return Bad("checksum of the head");
+  if (Get<uint32_t>(bytes, checked) != crc) return Bad("header checksum mismatch");
   point.index.value = Get<uint64_t>(bytes, 16);
   point.term.value = Get<uint64_t>(bytes, 24);
   ASSIGN_OR_RETURN(point.membership,
@@ -127,15 +129,15 @@ Result<size_t> DecodeBlock(std::string_view bytes, const OnRow& on_row, Chain& c
   if (bytes.size() < kBlockHeaderBytes) return size_t{0};
   const auto length = Get<uint32_t>(bytes, 0);
   if (length == 0) return DecodeEnd(bytes, chain, count);
-  if (length > kMaxBlockBytes) return Bad("length of a block");
+  if (length > kMaxBlockBytes) return Bad("invalid block length");
   if (bytes.size() < kBlockHeaderBytes + length) return size_t{0};
   const std::string_view rows = bytes.substr(kBlockHeaderBytes, length);
   const auto crc = Get<uint32_t>(bytes, 4);
-  if (crc != Continue(chain, length, rows)) return Bad("checksum of a block");
+  if (crc != Continue(chain, length, rows)) return Bad("block checksum mismatch");
   chain.crc = crc;
   // Twice, so that nobody is given rows of a block that does not parse.
   uint64_t found = 0;
-  if (!ForEachRow(rows, nullptr, found)) return Bad("rows of a block");
+  if (!ForEachRow(rows, nullptr, found)) return Bad("invalid rows in a block");
   count.rows += found;
   if (on_row) ForEachRow(rows, on_row, found);
   return kBlockHeaderBytes + length;

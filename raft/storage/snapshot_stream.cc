@@ -17,7 +17,7 @@ Result<raft::SnapshotPiece> SnapshotEncoder::PieceAt(uint64_t offset, size_t max
   if (piece_ && offset == piece_->offset) return *piece_;
   const uint64_t next = piece_ ? piece_->offset + piece_->data.size() : 0;
   if (offset != next || (piece_ && piece_->last)) {
-    return Fail(ErrorCode::kInvalidArgument, "no piece of the snapshot begins at {}", offset);
+    return Fail(ErrorCode::kInvalidArgument, "invalid snapshot offset {}", offset);
   }
   while (ready_.size() <= max_bytes && !ended_ && failure_.ok()) failure_ = EncodeBlock();
   RETURN_IF_ERROR(failure_);
@@ -36,7 +36,8 @@ Status SnapshotEncoder::EncodeBlock() {
     ended_ = !more;
     if (ended_) break;
     if (key.size() + value.size() > kMaxRowBytes) {
-      return Status::Error(ErrorCode::kTooLarge, "a row of {} bytes", key.size() + value.size());
+      return Status::Error(ErrorCode::kTooLarge, "row too large: {} bytes",
+                           key.size() + value.size());
     }
     snapshot_format::AppendRow(key, value, block);
     ++row_count_;
@@ -69,7 +70,7 @@ Result<size_t> SnapshotDecoder::Take(std::string_view bytes) {
   if (point_) {
     if (!count_.ended) return snapshot_format::DecodeBlock(bytes, on_row_, chain_, count_);
     if (bytes.empty()) return size_t{0};
-    return Fail(ErrorCode::kCorruption, "there is more behind the end");
+    return Fail(ErrorCode::kCorruption, "unexpected data after the trailer");
   }
   raft::SnapshotPoint point;
   ASSIGN_OR_RETURN(const size_t taken, snapshot_format::DecodeHead(bytes, point, chain_));

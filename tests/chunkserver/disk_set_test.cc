@@ -133,7 +133,7 @@ TEST_F(DiskSetTest, ADiskThatIsNotHereIsServedByNoOther) {
   Make({4, 0});
   const auto other = Choose(5);
   ASSERT_THAT(other, StatusIs(ErrorCode::kUnavailable));
-  EXPECT_THAT(other.error().message(), HasSubstr("server 5 is wanted"));
+  EXPECT_THAT(other.error().message(), HasSubstr("the request is for server 5"));
 }
 
 TEST_F(DiskSetTest, ADiskThatWasRefusedServesNobody) {

@@ -16,7 +16,7 @@ size_t ChunkCopy::suspect_count() const {
 Result<ChunkCopy> CopyOfListing(ServerId server, const v1::ListBlocksResponse& listing) {
   const auto count = static_cast<size_t>(listing.crcs_size());
   if (count > kMaxChunkSize / kBlockSize) {
-    return Fail(ErrorCode::kUnavailable, "server {} lists {} blocks", server, count);
+    return Fail(ErrorCode::kUnavailable, "server {} listed too many blocks ({})", server, count);
   }
   ChunkCopy copy;
   copy.server = server;

@@ -89,26 +89,27 @@ OwnRole RoleIn(const GroupRow& row, ServerId self, Incarnation incarnation) {
 
 Status CheckIsPrimary(const Assignment& assignment) {
   if (assignment.role == OwnRole::kPrimary) return OkStatus();
-  return Status::Error(ErrorCode::kNotPrimary, "this server is not the primary of group {}",
-                       assignment.row->id);
+  return Status::Error(ErrorCode::kNotPrimary,
+                       "this server is not the primary of placement group {}", assignment.row->id);
 }
 
 Status CheckSentByPrimary(const Assignment& assignment, ServerId sender) {
   const GroupRow& row = *assignment.row;
   if (row.primary() != sender) {
     return Status::Error(ErrorCode::kNotPrimary,
-                         "server {} is not the primary of group {} at epoch {}", sender, row.id,
-                         row.epoch);
+                         "server {} is not the primary of placement group {} at epoch {}", sender,
+                         row.id, row.epoch);
   }
   if (assignment.role != OwnRole::kNone) return OkStatus();
   return Status::Error(ErrorCode::kStaleEpoch,
-                       "this server, as it runs now, is no member of group {}", row.id);
+                       "this incarnation of the server is not a member of placement group {}",
+                       row.id);
 }
 
 Status CheckSentByMember(const GroupRow& row, ServerId self, ServerId sender) {
   if (row.IsMember(sender) && row.IsMember(self)) return OkStatus();
-  return Status::Error(ErrorCode::kNotPrimary, "server {} is not a member of group {}", sender,
-                       row.id);
+  return Status::Error(ErrorCode::kNotPrimary, "server {} is not a member of placement group {}",
+                       sender, row.id);
 }
 
 }  // namespace cairn

@@ -18,7 +18,7 @@ void OwnDisk::StopIfFailed(const Status& status) {
   if (status.code() != ErrorCode::kDiskFailed) return;
   // The error may have come from another member. A store that has failed refuses every call.
   if (store_.Space().has_value() || failed_.exchange(true)) return;
-  table_.Revoke("its disk is out of use");
+  table_.Revoke("its disk is out of service");
 }
 
 bool OwnDisk::LacksChunk(ChunkId id) {

@@ -32,7 +32,7 @@ bool ArrivalOrder::Ticket::WaitForEarlier(Deadline deadline) const {
 
 Status WaitForEarlier(const Arrival& arrival, Deadline deadline) {
   if (arrival == nullptr || arrival->WaitForEarlier(deadline)) return OkStatus();
-  return {ErrorCode::kBusy, "earlier calls of this group are still under way"};
+  return {ErrorCode::kBusy, "earlier requests for this placement group are still in progress"};
 }
 
 }  // namespace cairn

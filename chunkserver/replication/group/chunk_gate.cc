@@ -162,7 +162,7 @@ void ChunkGate::ExpireWaiters() {
   }
   for (Waiter& waiter : late) {
     waiter.next(Status::Error(ErrorCode::kDeadlineExceeded,
-                              "a write to these blocks is not on every member yet"));
+                              "a write to these blocks has not reached all replicas yet"));
   }
 }
 

@@ -13,7 +13,8 @@ Status CheckTakesChanges(const EpochOperation& operation, ServerId sender) {
 }
 
 Status NoBackfillBegun(PgId group) {
-  return Status::Error(ErrorCode::kStaleEpoch, "no backfill of group {} has begun here", group);
+  return Status::Error(ErrorCode::kStaleEpoch,
+                       "no backfill of placement group {} has started on this disk", group);
 }
 
 PlacementGroup& GroupRegistry::Of(const GroupRow& row) {

@@ -16,7 +16,8 @@ bool HoldsCallsBack(GroupPhase phase) {
 }  // namespace
 
 Status NotPrimaryAnyMore(PgId group) {
-  return Status::Error(ErrorCode::kStaleEpoch, "this server is not the primary of group {}", group);
+  return Status::Error(ErrorCode::kStaleEpoch,
+                       "this server is not the primary of placement group {}", group);
 }
 
 GroupPhase PlacementGroup::phase() const {
@@ -76,7 +77,8 @@ bool PlacementGroup::ExpireWaiters() {
   lock.Release();
   for (const Waiter& waiter : late) {
     waiter.next(Status::Error(ErrorCode::kUnavailable,
-                              "group {} is still comparing its copies after a change", id_));
+                              "placement group {} is still comparing its replicas after a change",
+                              id_));
   }
   return true;
 }

@@ -45,8 +45,8 @@ v1::FetchBlocksRequest FetchRequest(const GroupRow& group, ChunkId id, uint32_t 
 Status CopyIfMatching(ServerId from, std::span<const std::byte> bytes,
                       std::span<const uint32_t> crcs, std::span<std::byte> out) {
   if (bytes.size() != out.size() || !CrcsMatch(0, bytes, crcs)) {
-    return Status::Error(ErrorCode::kUnavailable, "server {} sent other blocks than it named",
-                         from);
+    return Status::Error(ErrorCode::kUnavailable,
+                         "the blocks from server {} do not match its listing", from);
   }
   std::copy(bytes.begin(), bytes.end(), out.begin());
   return OkStatus();
@@ -73,7 +73,7 @@ BlockRepair::Copies BlockRepair::FindCopies(const GroupRow& group, ChunkId id, b
   Copies copies;
   for (const GroupMember& member : group.members) {
     if (member.server == parts_.table.self() || (active_only && !member.active)) continue;
-    Status status(ErrorCode::kDeadlineExceeded, "it did not answer just before");
+    Status status(ErrorCode::kDeadlineExceeded, "the replica did not respond to a recent request");
     if (!hung.contains(member.server)) {
       auto answer = FetchBlockList(group, id, member.server);
       status = internal::StatusOf(answer);
@@ -133,7 +133,7 @@ Result<ChunkRead> BlockRepair::FetchFromPrimary(const GroupRow& group, ChunkId i
   ASSIGN_OR_RETURN(ChunkRead read, AskForBlocks(*group.primary(), request));
   const bool is_whole = read.data.size() == size_t{range.count()} * kBlockSize;
   if (is_whole && CrcsMatch(0, read.data.bytes(), read.crcs)) return read;
-  return Fail(ErrorCode::kUnavailable, "blocks of chunk {} arrived damaged", id);
+  return Fail(ErrorCode::kUnavailable, "blocks of chunk {} were corrupt on arrival", id);
 }
 
 Result<BlockHashes> BlockRepair::FetchHashes(const GroupRow& group, ChunkId id, ServerId from,
@@ -203,7 +203,7 @@ Status BlockRepair::CopyBlock(const GroupRow& group, ChunkBlocks& own, uint32_t 
 Status BlockRepair::CopyBlockFromAny(const GroupRow& group, ChunkBlocks& own, uint32_t block,
                                      const Copies& copies,
                                      decltype(&MayReplaceDamaged) may_replace) {
-  Status result(ErrorCode::kCorruption, "no member has a copy");
+  Status result(ErrorCode::kCorruption, "no replica has a copy");
   for (const bool may_be_outdated : {false, true}) {
     for (const BlockSource& copy : copies.found) {
       if (may_replace(group, own, block, copy) == may_be_outdated) continue;
@@ -229,12 +229,13 @@ Status BlockRepair::RepairBlock(const GroupRow& group, ChunkBlocks& own, uint32_
   if (!copies.has_value()) copies = FindCopies(group, id, false, hung);
   Status mended = CopyBlockFromAny(group, own, block, *copies, MayReplaceDamaged);
   if (mended.ok()) {
-    LOG_WARN("damaged block replaced by a copy chunk={} block={} pg={}", id, block, group.id);
+    LOG_WARN("corrupt block repaired from a replica chunk={} block={} pg={}", id, block, group.id);
   }
   const bool may_be_mended = copies->active_silent || parts_.disk.AwaitsOtherMember(group, id);
   if (mended.code() == ErrorCode::kCorruption && may_be_mended) {
     return Status::Error(ErrorCode::kUnavailable,
-                         "block {} of chunk {} is damaged and a member does not answer", block, id);
+                         "block {} of chunk {} is corrupt and a replica is unresponsive", block,
+                         id);
   }
   return mended;
 }
@@ -254,8 +255,9 @@ Status BlockRepair::RepairRange(PgId group_id, Epoch epoch, ChunkId id, BlockRan
     if (mended.code() != ErrorCode::kCorruption) return mended;
     parts_.disk.damage().RemoveBlocks(id, range.first, block);
     parts_.disk.damage().AddBlock(id, group_id, block);
-    LOG_ERROR("damaged block has no good copy chunk={} block={} pg={}", id, block, group_id);
-    return Status::Error(ErrorCode::kIoError, "no good copy of block {} of chunk {}", block, id);
+    LOG_ERROR("corrupt block has no healthy replica chunk={} block={} pg={}", id, block, group_id);
+    return Status::Error(ErrorCode::kIoError, "no healthy replica of block {} of chunk {}", block,
+                         id);
   }
   parts_.disk.damage().RemoveBlocks(id, range.first, range.end);
   return OkStatus();
@@ -270,7 +272,8 @@ Status BlockRepair::CopyWhole(const GroupRow& group, const BlockSource& copy,
   install.chunk_size = install.info.chunk_size;
   install.ordered = true;
   if (total > kMaxChunkSize / kBlockSize) {
-    return Status::Error(ErrorCode::kUnavailable, "server {} lists {} blocks", copy.server, total);
+    return Status::Error(ErrorCode::kUnavailable, "server {} listed too many blocks ({})",
+                         copy.server, total);
   }
   const std::vector<bool> present = UnpackBits(copy.blocks.present(), total);
   const uint64_t kept_bytes =
@@ -317,7 +320,7 @@ Status BlockRepair::CopyMissing(const GroupRow& group, ChunkId id, ServerId from
   RETURN_IF_ERROR(blocks);
   if (blocks->absent()) return OkStatus();
   RETURN_IF_ERROR(CopyWhole(group, {from, std::move(*blocks)}, trim));
-  LOG_WARN("missing chunk copied from a member chunk={} pg={} server={}", id, group.id, from);
+  LOG_WARN("missing chunk copied from a replica chunk={} pg={} server={}", id, group.id, from);
   parts_.disk.damage().Remove(id);
   return OkStatus();
 }
@@ -350,7 +353,7 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
     may_be_new = false;
     const Status copied = CopyWhole(*assignment.row, copy, trim);
     if (copied.ok()) {
-      LOG_WARN("missing chunk replaced by a copy chunk={} pg={}", id, group_id);
+      LOG_WARN("missing chunk repaired from a replica chunk={} pg={}", id, group_id);
       parts_.disk.damage().Remove(id);
       // A backfill may have found no chunk here.
       parts_.groups.Of(*assignment.row).CompareAgain(id);
@@ -360,12 +363,14 @@ Status BlockRepair::RepairMissing(PgId group_id, Epoch epoch, ChunkId id, uint64
   }
   if (may_exist) {
     return Status::Error(ErrorCode::kUnavailable,
-                         "chunk {} is missing here and could not be copied from a member", id);
+                         "chunk {} is missing on this disk and could not be copied from a replica",
+                         id);
   }
   if (may_be_new) return OkStatus();
   parts_.disk.damage().AddChunk(id, group_id);
-  LOG_ERROR("chunk has no good copy on any active member chunk={} pg={}", id, group_id);
-  return Status::Error(ErrorCode::kIoError, "chunk {} is missing inside the written runs", id);
+  LOG_ERROR("chunk has no healthy replica on any active disk chunk={} pg={}", id, group_id);
+  return Status::Error(ErrorCode::kIoError, "chunk {} is missing from a written range of the file",
+                       id);
 }
 
 Status BlockRepair::HealSuspects(const GroupRow& group, const WitnessPatience& patience) {
@@ -400,18 +405,20 @@ Status BlockRepair::HealChunk(const GroupRow& group, ChunkId id, Duration waited
   if (!left) return OkStatus();
   if (copies.silent && waited < kHealPatience) {
     return Status::Error(ErrorCode::kUnavailable,
-                         "chunk {} is in doubt and a member that may have it was not heard", id);
+                         "chunk {} is unverified, and a replica that may have it is unreachable",
+                         id);
   }
   // A replacement knows nothing of the block, but the group cannot do without one for ever.
   const auto is_absent = [](const BlockSource& copy) { return copy.blocks.absent(); };
   const bool holds_up_copy = !copies.found.empty() && waited >= patience.holder;
   if (copies.silent && std::ranges::all_of(copies.found, is_absent) && !holds_up_copy) {
-    LOG_WARN("blocks in doubt are not served until another member answers chunk={} pg={}", id,
+    LOG_WARN("unverified blocks are unavailable until another replica responds chunk={} pg={}", id,
              group.id);
     return OkStatus();
   }
-  LOG_WARN("blocks in doubt after an unclean stop match no copy, adopted chunk={} pg={}", id,
-           group.id);
+  LOG_WARN(
+      "accepted unverified blocks that match no replica after an unclean shutdown chunk={} pg={}",
+      id, group.id);
   const Status adopted = parts_.disk.store().Adopt(id);
   parts_.disk.StopIfFailed(adopted);
   return adopted;

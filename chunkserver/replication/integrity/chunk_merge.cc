@@ -149,7 +149,8 @@ Status ChunkMerge::TakeBlock(uint32_t block) {
   }
   const bool is_vouched = std::find(donors_.begin(), donors_.end(), own_) != donors_.end();
   if (own_ == nullptr || (!is_vouched && !takes_unvouched_)) {
-    return Status::Error(ErrorCode::kCorruption, "no member has block {} whole", block);
+    return Status::Error(ErrorCode::kCorruption, "no replica has an intact copy of block {}",
+                         block);
   }
   if (!is_vouched) ++unvouched_blocks_;
   return own_->IsSuspect(block) ? TakeSuspect(*own_, block) : TakeAsListed(*own_, block);
@@ -172,7 +173,7 @@ Status ChunkMerge::TakeAsListed(const ChunkCopy& donor, uint32_t block) {
     if (!FoundNoCopy(fetched)) return fetched;
     own_block_is_bad_ = own_block_is_bad_ || copy == own_;
   }
-  return Status::Error(ErrorCode::kCorruption, "no member has block {} whole", block);
+  return Status::Error(ErrorCode::kCorruption, "no replica has an intact copy of block {}", block);
 }
 
 Status ChunkMerge::TakeInPlaceOf(const ChunkCopy& donor, const ChunkCopy& copy, uint32_t block) {
@@ -292,12 +293,14 @@ Status ChunkMerge::Install() {
   if (!installed.ok()) return installed;
   parts_.disk.damage().Remove(id);
   if (unvouched_blocks_ > 0) {
-    LOG_WARN("no member has the newest blocks whole, older ones are kept chunk={} pg={} blocks={}",
-             id, group_.id, unvouched_blocks_);
+    LOG_WARN(
+        "no replica has the newest blocks intact; keeping older versions chunk={} pg={} blocks={}",
+        id, group_.id, unvouched_blocks_);
   }
   if (install_.adopted_blocks > 0) {
-    LOG_WARN("blocks in doubt after an unclean stop match no copy, adopted chunk={} pg={}", id,
-             group_.id);
+    LOG_WARN(
+        "accepted unverified blocks that match no replica after an unclean shutdown chunk={} pg={}",
+        id, group_.id);
   }
   return installed;
 }

@@ -43,7 +43,7 @@ Status IgnoreIfUnableToSave(const GroupRow& group, Status saved) {
   const bool is_unable = saved.code() == ErrorCode::kUnimplemented ||
                          (saved.code() == ErrorCode::kNoSpace && !group.activated);
   if (!is_unable) return saved;
-  LOG_ERROR("a diverged version was not saved pg={} reason={}", group.id, saved);
+  LOG_ERROR("cannot save a diverged version pg={} reason={}", group.id, saved);
   return OkStatus();
 }
 
@@ -208,11 +208,11 @@ Status DivergencePath::PreserveOn(const GroupRow& group, ServerId member,
 Result<v1::DivergenceResponse> DivergencePath::Apply(const v1::DivergedPiece& chosen) {
   const GroupRowPtr row = parts_.table.Current(PgId(chosen.group())).row;
   if (row == nullptr || !row->activated || !parts_.groups.Of(*row).IsServing()) {
-    return Fail(ErrorCode::kBusy, "group {} is changing its primary", chosen.group());
+    return Fail(ErrorCode::kBusy, "placement group {} is changing its primary", chosen.group());
   }
   ASSIGN_OR_RETURN(const v1::DivergedPiece own, LoadOwnVersion(chosen));
   if (own.blocks_size() != chosen.blocks_size()) {
-    return Fail(ErrorCode::kIoError, "chunk {} has damaged blocks; run a scrub first", IdOf(own));
+    return Fail(ErrorCode::kIoError, "chunk {} has corrupt blocks; run a scrub first", IdOf(own));
   }
   v1::DivergedPiece wanted = chosen;
   wanted.clear_blocks();

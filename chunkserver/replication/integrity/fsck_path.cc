@@ -60,7 +60,7 @@ Result<bool> FsckPath::SetAsideForRestore(ChunkId id, PgId group) {
   RETURN_IF_ERROR(parts_.table.CheckLease());
   const HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));
   if (!held.ok() || parts_.table.Current(group).row != nullptr) {
-    return Fail(ErrorCode::kBusy, "group {} is in service", group);
+    return Fail(ErrorCode::kBusy, "placement group {} is in service", group);
   }
   return parts_.disk.store().SetAsideNow(id, group);
 }
@@ -74,7 +74,7 @@ Result<bool> FsckPath::SetOneAside(ChunkId id, PgId group, Deadline deadline) {
                    parts_.groups.BeginOperation(group, assignment.row->epoch));
   if (assignment.role == OwnRole::kPrimary && !operation.group.IsServing()) {
     // Peering would fetch the chunk back from a member that still has it.
-    return Fail(ErrorCode::kBusy, "group {} is still comparing its copies", group);
+    return Fail(ErrorCode::kBusy, "placement group {} is still comparing its replicas", group);
   }
   return SetHeldAside(id, group, deadline);
 }
@@ -84,7 +84,8 @@ Result<bool> FsckPath::SetHeldAside(ChunkId id, PgId group, Deadline deadline) {
                        Deadline::After(std::min(kHoldWait, deadline.Left())));
   if (!held.ok()) return Fail(ErrorCode::kBusy, "chunk {} is in use", id);
   // What the metaserver has read of the file is too old after the deadline (rule C11).
-  if (deadline.Passed()) return Fail(ErrorCode::kDeadlineExceeded, "chunk {} stays", id);
+  if (deadline.Passed())
+    return Fail(ErrorCode::kDeadlineExceeded, "timed out before chunk {} could be quarantined", id);
   ASSIGN_OR_RETURN(const bool done, parts_.disk.store().SetAside(id, group));
   if (!done) return false;
   held.gate().NoteReplaced();

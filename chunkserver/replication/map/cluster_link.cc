@@ -71,8 +71,8 @@ void ClusterLink::Run() {
   Status last;
   while (Pause(last.ok() ? metaserver_.UntilNextHeartbeat() : kRetry)) {
     const Status status = Heartbeat(!last.ok() && !IsRefusalByCluster(last.code()));
-    if (!status.ok() && last.ok()) LOG_WARN("heartbeat is not answered reason={}", status);
-    if (status.ok() && !last.ok()) LOG_INFO("heartbeat is answered again");
+    if (!status.ok() && last.ok()) LOG_WARN("heartbeat failed reason={}", status);
+    if (status.ok() && !last.ok()) LOG_INFO("heartbeats resumed");
     last = status;
     if (status.ok() || !IsRefusalByCluster(status.code())) continue;
     // The metaserver does not know this start of the server: say hello again.
@@ -111,7 +111,7 @@ bool ClusterLink::Join() {
     }
     if (last.ok()) {
       const bool maybe_new = status.code() == ErrorCode::kNotLeader && options_.join.server() == 0;
-      LOG_WARN("no metaserver lets this server join yet reason={}{}", status,
+      LOG_WARN("cannot join the cluster yet reason={}{}", status,
                maybe_new ? "; a new cluster has no leader before 'cairn cluster init'" : "");
     }
     last = status;
@@ -184,7 +184,7 @@ void ClusterLink::ReportMember(PgId group, Epoch epoch, ServerId accused, v1::Me
   v1::ReportMemberResponse response;
   const Status status = metaserver_.Call("/cairn.v1.Cluster/ReportMember", request, response,
                                          Deadline::After(kLinkWait));
-  if (!status.ok()) LOG_WARN("the report of a member was not taken reason={}", status);
+  if (!status.ok()) LOG_WARN("cannot report a failing replica reason={}", status);
   RefreshSoon();
 }
 
@@ -247,8 +247,9 @@ void ClusterLink::SendActivations() {
     const auto is_it = [&](const auto& row) { return row.id() == each->group.group(); };
     each->answer = sent;
     if (!sent.ok() || std::ranges::any_of(activated, is_it)) continue;
-    each->answer = Status::Error(ErrorCode::kBusy, "epoch {} of group {} cannot be activated yet",
-                                 each->group.epoch(), each->group.group());
+    each->answer =
+        Status::Error(ErrorCode::kBusy, "epoch {} of placement group {} cannot be activated yet",
+                      each->group.epoch(), each->group.group());
   }
   sends_activations_ = false;
 }

@@ -38,7 +38,7 @@ class ClusterReports {
   // What the inodes say of at most kChunksPerLookUp chunks, in their order. kUnimplemented: the
   // leader runs release 0.2.
   virtual Result<std::vector<v1::ChunkUse>> LookUpChunks(std::span<const ChunkId> /*ids*/) {
-    return Fail(ErrorCode::kUnimplemented, "nobody knows the inodes");
+    return Fail(ErrorCode::kUnimplemented, "inode lookup is not available");
   }
   // Looks up any number of chunks, and returns the `wanted` ones. Release 0.2 wants none.
   Result<std::set<ChunkId>> SelectChunks(std::span<const ChunkId> ids,

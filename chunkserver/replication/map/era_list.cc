@@ -41,8 +41,9 @@ uint64_t EraList::Passed() {
 Status EraList::CheckEra(uint64_t era) const {
   const uint64_t known = known_;
   if (era >= known || ReplicationBugIs(ReplicationBug::kOldEraServed)) return OkStatus();
-  return Status::Error(ErrorCode::kTokenRefused, "the token is of era {}, and era {} has begun",
-                       era, known);
+  return Status::Error(ErrorCode::kTokenRefused,
+                       "the token is for snapshot epoch {}, but the current epoch is {}", era,
+                       known);
 }
 
 Result<EraTicket> EraList::AdmitWrite(uint64_t era) {
@@ -62,7 +63,7 @@ Status EraList::AdmitRead(const LayerAccess& access, uint64_t generation) const 
   const bool may_have_layers = known_ > 0 || has_seen_era_ || access.top || access.bases;
   if (!may_have_layers) return OkStatus();
   return Status::Error(ErrorCode::kTokenRefused,
-                       "the token is of an earlier generation of the file");
+                       "the token is for an earlier generation of the file");
 }
 
 }  // namespace cairn

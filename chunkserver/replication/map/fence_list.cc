@@ -24,7 +24,7 @@ Status FenceList::Check(SessionId session) const {
   absl::ReaderMutexLock lock(&mu_);
   const auto found = uses_.find(session);
   if (found == uses_.end() || !found->second->is_shut_out()) return OkStatus();
-  return Status::Error(ErrorCode::kFenced, "session {} is shut out", session);
+  return Status::Error(ErrorCode::kFenced, "session {} is fenced", session);
 }
 
 bool FenceList::Take(const v1::HeartbeatResponse& answer) {
@@ -47,8 +47,7 @@ void FenceList::ShutOut(const v1::Fence& fence) {
   use->ShutOut();
   shut_.push_back({fence.sequence(), session, fence.time().seconds()});
   unfinished_.emplace_back(fence.sequence(), use);
-  LOG_INFO("session is shut out session={} fence={} idle={}", session, fence.sequence(),
-           use->idle());
+  LOG_INFO("session fenced session={} fence={} idle={}", session, fence.sequence(), use->idle());
 }
 
 void FenceList::ForgetOlderThan(int64_t seconds) {

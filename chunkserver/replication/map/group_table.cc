@@ -142,10 +142,11 @@ Assignment GroupTable::AssignmentOf(const GroupRowPtr& row) const {
 Status GroupTable::LeaseStatus() const {
   if (ReplicationBugIs(ReplicationBug::kLeaseNeverEnds)) return OkStatus();
   if (!revoked_.empty()) {
-    return Status::Error(ErrorCode::kUnavailable, "server {} serves nothing: {}", self_, revoked_);
+    return Status::Error(ErrorCode::kUnavailable, "server {} is not serving requests: {}", self_,
+                         revoked_);
   }
   if (clock_.Now() >= lease_until_) {
-    return Status::Error(ErrorCode::kUnavailable, "the lease of server {} has run out", self_);
+    return Status::Error(ErrorCode::kUnavailable, "the lease of server {} has expired", self_);
   }
   return OkStatus();
 }
@@ -161,8 +162,8 @@ Result<Assignment> GroupTable::CheckLeaseAndEpoch(PgId group, Epoch epoch) const
     behind = !known || found->second->epoch < epoch;
   }
   if (behind) WantRefresh();
-  return Fail(ErrorCode::kStaleEpoch, "group {} epoch {}: {}", group, epoch,
-              behind ? "not known here yet" : "it has moved on");
+  return Fail(ErrorCode::kStaleEpoch, "placement group {} epoch {}: {}", group, epoch,
+              behind ? "not yet known to this server" : "superseded by a newer epoch");
 }
 
 bool GroupTable::WasActiveWithin(PgId group, Duration quiet) const {

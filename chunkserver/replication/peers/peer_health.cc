@@ -31,8 +31,8 @@ void PeerHealth::Failed(PlacementGroup& group, Epoch epoch, ServerId server, con
   workers_.Submit(
       [this, id = group.id(), epoch, server, fault, may_be_busy, reason = status.ToString()] {
         if (may_be_busy && IsOnlyBusy(server)) return;
-        LOG_WARN("member does not finish a write, reporting it group={} server={} reason={}", id,
-                 server, reason);
+        LOG_WARN("reporting a replica that did not complete a write group={} server={} reason={}",
+                 id, server, reason);
         reports_.ReportMember(id, epoch, server, fault, reason);
       });
 }

@@ -59,7 +59,8 @@ Result<bool> MayBeUnwritten(const ReplicationParts& parts, const GroupRow& row, 
   }
   if (found.code() == ErrorCode::kCorruption) return false;
   if (found.ok() || found.code() == ErrorCode::kChunkMissing) return true;
-  return Fail(ErrorCode::kUnavailable, "a member does not tell if it had chunk {}: {}", id, found);
+  return Fail(ErrorCode::kUnavailable, "cannot determine whether a replica had chunk {}: {}", id,
+              found);
 }
 
 std::vector<LayerChunk> FindUnconfirmed(const LayerView& view) {
@@ -82,7 +83,8 @@ void ConfirmAbsence(const ReplicationParts& parts, BlockRepair& repair, const Gr
     parts.workers.urgent.Submit([&parts, &repair, question, answer = std::move(answer)] {
       const auto tell = std::exchange(question->done, nullptr);
       tell(answer ? SettleAbsence(parts, repair, *question, *answer)
-                  : Status::Error(ErrorCode::kUnavailable, "no member tells if it has chunk {}: {}",
+                  : Status::Error(ErrorCode::kUnavailable,
+                                  "cannot determine whether any replica has chunk {}: {}",
                                   question->chunks.front().id, answer.error()));
     });
   };

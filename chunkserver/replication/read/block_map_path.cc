@@ -99,7 +99,7 @@ Result<Assignment> BlockMapPath::CheckPrimary(const MapCall& call) const {
                    parts_.table.CheckLeaseAndEpoch(group, Epoch(chunk.epoch())));
   RETURN_IF_ERROR(CheckIsPrimary(assignment));
   if (assignment.row->activated) return assignment;
-  return Fail(ErrorCode::kBusy, "an epoch of group {} has just begun", group);
+  return Fail(ErrorCode::kBusy, "placement group {} has just started a new epoch", group);
 }
 
 void BlockMapPath::Map(const MapCall& call, const LayerAccess& access) {

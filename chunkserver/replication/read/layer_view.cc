@@ -55,7 +55,8 @@ std::optional<Result<ChunkRead>> ReadRun(ChunkStore& store, const LayerRun& run,
 
 Status OutdatedLayer(const LayerChunk& layer) {
   return Status::Error(layer.is_frozen ? ErrorCode::kTokenRefused : ErrorCode::kStaleGeneration,
-                       "chunk {} was cut after generation {}", layer.id, layer.file.generation);
+                       "chunk {} was truncated after generation {}", layer.id,
+                       layer.file.generation);
 }
 
 Status LayerView::Add(LayerChunk layer) {

@@ -26,7 +26,8 @@ std::optional<v1::CommitMark> MarkExchange::MarkOf(PgId id) const {
 
 void MarkExchange::Answer(const FetchMarksCall& call) const {
   if (call.request().groups_size() > kMaxGroupsPerRequest) {
-    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} groups, at most {}",
+    return call.Fail(Status::Error(ErrorCode::kTooLarge,
+                                   "too many placement groups: {} (maximum {})",
                                    call.request().groups_size(), kMaxGroupsPerRequest));
   }
   v1::FetchMarksResponse response;

@@ -20,7 +20,8 @@ bool IsDamage(const Status& status) {
 }
 
 Status AskThePrimary(const ReadCall& call) {
-  return Status::Error(ErrorCode::kNotPrimary, "only the primary of group {} can answer this read",
+  return Status::Error(ErrorCode::kNotPrimary,
+                       "only the primary of placement group {} can serve this read",
                        PgId(call.request().chunk().group()));
 }
 
@@ -152,8 +153,8 @@ void ReadPath::OnRead(const Attempt& attempt, Finding finding) {
   if (attempt.gate == nullptr) return OnReplicaRead(call, *assignment->row, std::move(finding));
   // The group hears of a new epoch a moment after the table, so the row is asked too (rule C3).
   if (!assignment->row->activated) {
-    return call.Fail(Status::Error(ErrorCode::kBusy, "an epoch of group {} has just begun",
-                                   assignment->row->id));
+    return call.Fail(Status::Error(
+        ErrorCode::kBusy, "placement group {} has just started a new epoch", assignment->row->id));
   }
   if (finding.view && DoubtAbsence(attempt, *assignment->row, *finding.view)) return;
   if (!read.has_value()) {
@@ -202,7 +203,7 @@ void ReadPath::OnReplicaRead(const ReadCall& call, const GroupRow& row, Finding 
   if (read.has_value() || !IsDamage(read.error()) || repairs_replica_.exchange(true)) return;
   parts_.workers.urgent.Submit([this, call, damaged = std::move(finding.blocks)] {
     const Status repaired = RepairNow(call, damaged);
-    if (!repaired.ok()) LOG_DEBUG("a replica's blocks are not mended reason={}", repaired);
+    if (!repaired.ok()) LOG_DEBUG("cannot repair the blocks of a replica reason={}", repaired);
     repairs_replica_ = false;
   });
 }
@@ -212,7 +213,7 @@ void ReadPath::Repair(const Attempt& attempt, std::optional<FoundBlocks> damaged
   const uint32_t runs = attempt.access.is_layered() ? RangeOf(attempt.call).count() : 1;
   if (attempt.repairs >= kMostRepairs + static_cast<int>(runs) - 1) {
     return attempt.call.Fail(Status::Error(ErrorCode::kIoError,
-                                           "chunk {} stays damaged after repair",
+                                           "chunk {} is still corrupt after repair",
                                            IdOf(attempt.call.request().chunk())));
   }
   parts_.workers.urgent.Submit([this, next = attempt, damaged = std::move(damaged)]() mutable {

@@ -23,7 +23,7 @@ Result<bool> Activation::BackfillPartner(const GroupRowPtr& row) {
   const PeeringHistory::Partners& partners = history.partners();
   if (partners.by_lacking_bytes.empty() || row->active_count() > 1) return false;
   const Duration patience = limits_.patience.partner;
-  Status status(ErrorCode::kDeadlineExceeded, "other groups have used up the time");
+  Status status(ErrorCode::kDeadlineExceeded, "timed out waiting for other placement groups");
   Duration left = SpendOnPartners(Duration::zero());
   for (const auto& [lacking_bytes, server] : partners.by_lacking_bytes) {
     if (left <= Duration::zero()) break;
@@ -35,7 +35,8 @@ Result<bool> Activation::BackfillPartner(const GroupRowPtr& row) {
   // This disk may have failed meanwhile.
   RETURN_IF_ERROR(parts_.table.CheckLease());
   if (left > Duration::zero() && clock_.Now() - partners.chosen < patience) return Fail(status);
-  LOG_WARN("the group goes on from this disk alone pg={} reason={}", row->id, status.message());
+  LOG_WARN("placement group continues with only this replica pg={} reason={}", row->id,
+           status.message());
   history.SetPartners({});
   return false;
 }

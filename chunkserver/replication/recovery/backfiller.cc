@@ -27,11 +27,13 @@ Status Backfiller::Run(const GroupRowPtr& row, ServerId server, std::optional<De
     RETURN_IF_ERROR(repair_.HealSuspects(*row, limits_.patience));
     // With a second active member, a write could adopt them.
     if (!parts_.disk.store().Suspects(row->id).empty()) {
-      return Status::Error(ErrorCode::kUnavailable, "blocks in doubt wait for another member");
+      return Status::Error(ErrorCode::kUnavailable,
+                           "unverified blocks are waiting for another replica");
     }
   }
   const std::optional<BackfillHandle> backfill = group.BeginBackfill(row->epoch, server);
-  if (!backfill) return Status::Error(ErrorCode::kStaleEpoch, "the group moved on");
+  if (!backfill)
+    return Status::Error(ErrorCode::kStaleEpoch, "the placement group has a newer epoch");
   if (limit) member.EndCallsAt(*limit);
   Status status = CompareAll(group, member, *backfill);
   const auto check = [&] { return CheckWorthWaiting(member, limit.has_value()); };
@@ -75,7 +77,7 @@ Status Backfiller::CompareAll(PlacementGroup& group, RemoteMember& member,
                          member.server());
   }
   if (backfill.AwaitSends(Deadline::After(kSendsWait))) return OkStatus();
-  return Status::Error(ErrorCode::kUnavailable, "server {} did not answer the writes before it",
+  return Status::Error(ErrorCode::kUnavailable, "server {} did not acknowledge earlier writes",
                        member.server());
 }
 
@@ -85,11 +87,11 @@ Status Backfiller::CheckWorthWaiting(const RemoteMember& member, bool has_limit)
   const ServerId server = member.server();
   const Assignment now = parts_.table.Current(member.row()->id);
   if (now.row == nullptr || now.row->epoch != member.row()->epoch) {
-    return {ErrorCode::kStaleEpoch, "the group moved on"};
+    return {ErrorCode::kStaleEpoch, "the placement group has a newer epoch"};
   }
   if (has_limit) return OkStatus();
   if (ChooseBackfillTurn(now, server, parts_.table.ailing()) != BackfillTurn::kUnlimited) {
-    return Status::Error(ErrorCode::kBusy, "server {} has begun to ail", server);
+    return Status::Error(ErrorCode::kBusy, "server {} has become unhealthy", server);
   }
   // A sync of no chunks is answered without the disk, but releases 0.1 and 0.2 flush for it.
   if (parts_.table.cluster_version() < kSharedBackfillClusterVersion) return OkStatus();

@@ -44,7 +44,7 @@ Status ChunkCollector::Collect(ListScope scope) {
     if (result.code() != ErrorCode::kNoSpace) break;
   }
   if (taken_chunks_ + aside_chunks_ > 0) {
-    LOG_WARN("other members were ahead of the new primary pg={} taken_chunks={} set_aside={}",
+    LOG_WARN("other replicas were ahead of the new primary pg={} taken_chunks={} set_aside={}",
              group_.id, std::exchange(taken_chunks_, 0), std::exchange(aside_chunks_, 0));
   }
   return result;
@@ -140,11 +140,11 @@ Status ChunkCollector::Merge(const std::vector<ChunkCopy>& copies) {
   if (changed.error().code() == ErrorCode::kNoSpace) return DoWithoutRoom(copies, changed.error());
   if (changed.error().code() != ErrorCode::kCorruption) return changed.error();
   if (patient_) {
-    return Status::Error(ErrorCode::kUnavailable, "chunk {} waits for another member: {}",
+    return Status::Error(ErrorCode::kUnavailable, "chunk {} is waiting for another replica: {}",
                          copies.front().blocks.info.id, changed.error().message());
   }
   // The other chunks of the group must not wait for this one. Its copies stay where they are.
-  LOG_ERROR("chunk cannot be copied from the members that have it chunk={} reason={}",
+  LOG_ERROR("cannot copy a chunk from any of its replicas chunk={} reason={}",
             copies.front().blocks.info.id, changed.error());
   return OkStatus();
 }
@@ -157,7 +157,7 @@ Status ChunkCollector::DoWithoutRoom(const std::vector<ChunkCopy>& copies, const
   if (is_here && is_safe) return OkStatus();
   ASSIGN_OR_RETURN(const v1::ChunkUse use, FetchUse(copies));
   if (!use.file_exists() || (!is_here && is_safe && !use.listed())) return SetAside(copies);
-  return Status::Error(ErrorCode::kNoSpace, "chunk {} does not fit: {}",
+  return Status::Error(ErrorCode::kNoSpace, "not enough space for chunk {}: {}",
                        copies.front().blocks.info.id, no_room.message());
 }
 

@@ -26,7 +26,7 @@ Result<std::optional<ChunkBlocks>> ExtraChunks::Settle(ChunkId id) {
   if (still_wanted.empty()) return SetAside(id);
   const Status taken = TakeOver(id);
   if (taken.code() == ErrorCode::kCorruption) {
-    LOG_ERROR("chunk cannot be copied from the member that has it chunk={} server={} reason={}", id,
+    LOG_ERROR("cannot copy a chunk from its replica chunk={} server={} reason={}", id,
               member_.server(), taken);
     return std::nullopt;
   }
@@ -68,8 +68,8 @@ Status ExtraChunks::TakeOver(ChunkId id) {
     if (may_be_unwritten) return OkStatus();
   }
   LOG_ERROR(
-      "no active member has a listed chunk, taken from one that was away and may have missed "
-      "writes chunk={} pg={} server={}",
+      "chunk missing on all active replicas; restored from one that was offline and may have "
+      "missed writes chunk={} pg={} server={}",
       id, row.id, member_.server());
   RETURN_IF_ERROR(repair_.RecoverMissing(row, id, member_.server()));
   Status synced = parts_.disk.store().Sync({&id, 1});

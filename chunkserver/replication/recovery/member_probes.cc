@@ -14,7 +14,8 @@ Result<Incarnation> MemberProbes::Begin(RemoteMember& member) {
     Probe& probe = probes_[server];
     if (unreachable || probe.silent) {
       if (probe.under_way) {
-        return Fail(ErrorCode::kUnavailable, "server {} does not answer others", server);
+        return Fail(ErrorCode::kUnavailable, "server {} is not responding to other requests",
+                    server);
       }
       probing = probe.under_way = true;
     }

@@ -21,7 +21,7 @@ Status Peering::Run() {
     return OkStatus();
   }
   if (!group_.barrier().WaitForOlder(row_->epoch)) {
-    return Status::Error(ErrorCode::kBusy, "operations of an older epoch are under way");
+    return Status::Error(ErrorCode::kBusy, "operations from an older epoch are still in progress");
   }
   RETURN_IF_ERROR(HearReplicas());
   const bool restarted = WasRestarted(*row_, parts_.table.self(), parts_.table.incarnation());
@@ -46,8 +46,8 @@ Status Peering::Run() {
     copied_bytes += replica.copied_bytes();
   }
   group_.FinishPeering(row_->epoch, collector.highest_counter());
-  LOG_INFO("primary of a group, copies are equal pg={} epoch={} copied_bytes={} whole={}", row_->id,
-           row_->epoch, copied_bytes, !equal);
+  LOG_INFO("became primary; replicas are consistent pg={} epoch={} copied_bytes={} whole={}",
+           row_->id, row_->epoch, copied_bytes, !equal);
   return OkStatus();
 }
 
@@ -89,8 +89,8 @@ Status Peering::HearReturning() {
   }
   if (silence.ok() || IsPatient(!witnesses_.empty())) return silence;
   expects_witness_ = IsPatient(/*has_witness=*/false);
-  LOG_WARN("the group goes on without comparing every member pg={} compared={} reason={}", row_->id,
-           witnesses_.size(), silence.message());
+  LOG_WARN("placement group continues without comparing all replicas pg={} compared={} reason={}",
+           row_->id, witnesses_.size(), silence.message());
   if (!witnesses_.empty()) return OkStatus();
   for (const ServerId server : silent) group_.peering_history().NoteUnheard(server);
   return OkStatus();
@@ -128,7 +128,7 @@ Status Peering::Collect(ChunkCollector& collector, ListScope scope) {
   if (collected.ok()) group_.SetWaitsForRoom(false);
   if (collected.code() == ErrorCode::kNoSpace && group_.SetWaitsForRoom(true)) {
     LOG_ERROR(
-        "the group does not serve until this disk has room for what other members have; "
+        "placement group is unavailable until this disk has space for the data on other replicas; "
         "files can still be removed pg={} reason={}",
         row_->id, collected.message());
   }

@@ -68,7 +68,7 @@ Status PiecePacer::RestAfter(const SentPiece& piece, BootTime began) {
     if (left <= Duration::zero()) return OkStatus();
     RETURN_IF_ERROR(CheckGoesOn());
     if (!parts_.workers.background.Pause(std::min(left, kLaneCheckPeriod))) {
-      return Status::Error(ErrorCode::kCancelled, "this server stops");
+      return Status::Error(ErrorCode::kCancelled, "this server is shutting down");
     }
   }
 }

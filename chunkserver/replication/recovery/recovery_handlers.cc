@@ -21,7 +21,8 @@ constexpr Duration kSourceWait = std::chrono::seconds(1);
 Result<std::vector<ChunkInfo>> ListFromStore(ChunkStore& store,
                                              const v1::ListChunksRequest& request, size_t limit) {
   if (request.named().size() > int{kListLimit}) {
-    return Fail(ErrorCode::kTooLarge, "{} chunks, at most {}", request.named_size(), kListLimit);
+    return Fail(ErrorCode::kTooLarge, "too many chunks: {} (maximum {})", request.named_size(),
+                kListLimit);
   }
   if (!request.named().empty() || request.with_content_sum()) {
     std::vector<ChunkInfo> infos;
@@ -344,7 +345,7 @@ Status RecoveryHandlers::CheckUnchanged(const ChunkInfo& expected) {
       here->generation == expected.generation) {
     return OkStatus();
   }
-  return Status::Error(ErrorCode::kBusy, "chunk {} has changed here", expected.id);
+  return Status::Error(ErrorCode::kBusy, "chunk {} has changed on this disk", expected.id);
 }
 
 // The primary may have given up waiting for this piece, and have let clients change the chunk
@@ -359,7 +360,7 @@ Status RecoveryHandlers::CheckNotOvertaken(const InstallBlocksCall& call, const 
   const bool was_trimmed = group.activated && gate.trim.has_value() &&
                            end > EndAfterTrim(*gate.trim, coming.id, coming.generation);
   if (!was_written && !was_trimmed) return OkStatus();
-  return Status::Error(ErrorCode::kBusy, "chunk {} has changed here", coming.id);
+  return Status::Error(ErrorCode::kBusy, "chunk {} has changed on this disk", coming.id);
 }
 
 void RecoveryHandlers::BeginCatchUp(const BeginCatchUpCall& call) {
@@ -397,7 +398,9 @@ Result<v1::BeginCatchUpResponse> RecoveryHandlers::BeginOrFinish(const BeginCatc
     parts_.disk.StopIfFailed(synced);
     RETURN_IF_ERROR(synced);
   } else if (!group.barrier().WaitForOlder(epoch)) {
-    return Fail(ErrorCode::kBusy, "writes of an older epoch of group {} are under way", group.id());
+    return Fail(ErrorCode::kBusy,
+                "writes from an older epoch of placement group {} are still in progress",
+                group.id());
   } else if (takes_part) {
     guard_.NoteCatchUp(request);
     parts_.disk.provisional().Forget(group.id());

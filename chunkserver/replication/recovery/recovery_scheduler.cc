@@ -29,7 +29,7 @@ void RecoveryScheduler::Run(PlacementGroup& group, Pool pool) {
   const Status status = Work(group, pool);
   const std::optional<Duration> delay = group.EndRecovery(status.ok());
   if (!status.ok()) {
-    LOG_DEBUG("recovery will be tried again pg={} reason={}", group.id(), status);
+    LOG_DEBUG("recovery will be retried pg={} reason={}", group.id(), status);
     if (status.code() == ErrorCode::kStaleEpoch) parts_.table.WantRefresh();
   }
   if (delay) Schedule(group, *delay);
@@ -53,7 +53,7 @@ Status RecoveryScheduler::BringIntoService(PlacementGroup& group, const GroupRow
   }
   if (!row->activated) RETURN_IF_ERROR(activation_.Run(row));
   if (group.IsServing()) return OkStatus();
-  return Status::Error(ErrorCode::kBusy, "the map of group {} is on its way", row->id);
+  return Status::Error(ErrorCode::kBusy, "waiting for the map of placement group {}", row->id);
 }
 
 // A success begins a new epoch, and that brings the job back for the next member.
@@ -65,7 +65,7 @@ Status RecoveryScheduler::BackfillOneMember(const Assignment& assignment) {
   for (const ServerId member : row.Syncing()) {
     const BackfillTurn turn = ChooseBackfillTurn(assignment, member, parts_.table.ailing());
     if (turn == BackfillTurn::kPassedBy) {
-      if (result.ok()) result = Status::Error(ErrorCode::kBusy, "server {} is passed by", member);
+      if (result.ok()) result = Status::Error(ErrorCode::kBusy, "server {} is bypassed", member);
       continue;
     }
     std::optional<Deadline> limit;

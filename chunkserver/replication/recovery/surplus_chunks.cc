@@ -22,8 +22,9 @@ void SurplusChunks::GroupChanged(const Assignment& assignment) {
   }
   if (parts_.disk.store().Usage(assignment.row->id).chunks == 0) return;
   if (!parts_.groups.Of(*assignment.row).SetDeleting(true)) return;
-  LOG_INFO("this server keeps no copy of the group any more, its chunks go pg={} chunks={}",
-           assignment.row->id, parts_.disk.store().Usage(assignment.row->id).chunks);
+  LOG_INFO(
+      "deleting the chunks of a placement group no longer assigned to this disk pg={} chunks={}",
+      assignment.row->id, parts_.disk.store().Usage(assignment.row->id).chunks);
   Schedule(assignment.row->id, Duration::zero());
 }
 

@@ -70,9 +70,10 @@ Status CheckChain(const ReplicationParts& parts, const ReplicateCall& call) {
       static_cast<size_t>(call.request().chain_size()) < row.members.size()) {
     return OkStatus();
   }
-  return Status::Error(ErrorCode::kInvalidArgument,
-                       "a chain of {} that begins with server {} does not fit group {}",
-                       call.request().chain_size(), next, row.id);
+  return Status::Error(
+      ErrorCode::kInvalidArgument,
+      "invalid replication chain (length {}, first server {}) for placement group {}",
+      call.request().chain_size(), next, row.id);
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ Result<WriteCall> FilledWith(const WriteCall& call, const Result<RawReply>& repl
     return RewriteCall(call, std::move(request), {});
   }
   if (reply->payload.size() != request.length()) {
-    return Fail(ErrorCode::kCorruption, "{} bytes came instead of {}", reply->payload.size(),
+    return Fail(ErrorCode::kCorruption, "received {} bytes, expected {}", reply->payload.size(),
                 request.length());
   }
   request.clear_length();
@@ -69,7 +69,7 @@ void FetchWhenKnown(const ReplicationParts& parts, const WriteCall& call, Deadli
         const Result<WriteCall> filled = FilledWith(call, reply);
         if (!filled.has_value()) {
           parts.table.Want(PgId(call.request().copy().chunk().group()));
-          return call.Fail(Status::Error(ErrorCode::kNotSupported, "the source was not read: {}",
+          return call.Fail(Status::Error(ErrorCode::kNotSupported, "cannot read the source: {}",
                                          filled.error()));
         }
         write(*filled);

@@ -25,7 +25,7 @@ void EraSync::Flush(uint64_t era) {
   if (flushed.ok()) synced_ = era;
   is_flushing_ = false;
   if (flushed.ok()) return parts_.table.WantRefresh();
-  LOG_WARN("the disk was not flushed for an era era={} reason={}", era, flushed);
+  LOG_WARN("cannot flush the disk for a snapshot epoch era={} reason={}", era, flushed);
 }
 
 }  // namespace cairn

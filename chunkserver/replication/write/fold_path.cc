@@ -59,7 +59,8 @@ Result<Assignment> FoldPath::CheckPrimary(const v1::ChunkAddress& chunk) const {
                    parts_.table.CheckLeaseAndEpoch(PgId(chunk.group()), Epoch(chunk.epoch())));
   RETURN_IF_ERROR(CheckIsPrimary(assignment));
   if (assignment.row->activated && parts_.groups.Of(*assignment.row).IsServing()) return assignment;
-  return Fail(ErrorCode::kBusy, "group {} is still comparing its copies", assignment.row->id);
+  return Fail(ErrorCode::kBusy, "placement group {} is still comparing its replicas",
+              assignment.row->id);
 }
 
 void FoldPath::NextChunk(const OperationPtr& operation) {
@@ -148,7 +149,7 @@ Status FoldPath::Plan(Operation& operation) {
   const LayerChunk& lower = both.layers().back();
   if (fold.must_exist() && !both.AnyExists()) {
     RETURN_IF_ERROR(repair_.RepairMissing(row.id, row.epoch, lower.id, lower.file.generation));
-    return Status::Error(ErrorCode::kBusy, "chunk {} has just come back", lower.id);
+    return Status::Error(ErrorCode::kBusy, "chunk {} has just been restored", lower.id);
   }
   if (fold.link()) return Link(row, fold, both);
   operation.pieces = PlanFoldPieces(both, fold);
@@ -206,8 +207,8 @@ Status FoldPath::Borrow(const GroupRow& row, ChunkId upper, uint64_t size_bytes)
       room_bytes = disk.fold_bytes();
     }
     if (room_bytes < size_bytes) {
-      return Status::Error(ErrorCode::kNoSpace, "the disk of server {} has no room for a fold",
-                           server);
+      return Status::Error(ErrorCode::kNoSpace,
+                           "the disk of server {} has no space to merge layers", server);
     }
   }
   return OkStatus();

@@ -50,7 +50,7 @@ LayeredWrite CompleteBlocks(ChunkStore& store, const LayerView& view, const Writ
   if (head.empty() && tail.empty()) return {RewriteCall(call, std::move(request), call.payload())};
   // Bytes that were damaged on their way must not get a new CRC.
   if (!CrcsMatch(request.offset(), call.payload().bytes(), ToVector(request.crcs()))) {
-    return {Fail(ErrorCode::kCorruption, "bytes for chunk {} do not match their CRC",
+    return {Fail(ErrorCode::kCorruption, "checksum mismatch in the data for chunk {}",
                  IdOf(request.chunk()))};
   }
   Payload wide = Widen(head, call.payload(), tail, request);

@@ -93,7 +93,8 @@ Status RemovalPath::RemoveOne(const v1::ChunkAddress& chunk, bool whole) {
   const GroupPhase phase = operation.group.phase();
   const bool makes_room = whole && phase == GroupPhase::kWaitingForRoom;
   if (assignment.role == OwnRole::kPrimary && phase != GroupPhase::kServing && !makes_room) {
-    return Status::Error(ErrorCode::kBusy, "group {} is still comparing its copies", group);
+    return Status::Error(ErrorCode::kBusy, "placement group {} is still comparing its replicas",
+                         group);
   }
   if (!whole && assignment.role == OwnRole::kPrimary &&
       parts_.disk.MustHealFirst(*assignment.row, id)) {
@@ -101,7 +102,7 @@ Status RemovalPath::RemoveOne(const v1::ChunkAddress& chunk, bool whole) {
       parts_.workers.urgent.Submit(
           [this, row = assignment.row, id] { (void)repair_.HealTornChunk(*row, id).ok(); });
     }
-    return Status::Error(ErrorCode::kBusy, "chunk {} waits for another member", id);
+    return Status::Error(ErrorCode::kBusy, "chunk {} is waiting for another replica", id);
   }
   return RemoveHere(parts_.disk, operation.group, held.gate(), id, FileOf(chunk), whole);
 }

@@ -105,14 +105,14 @@ Result<ChunkVersion> ReplicaWritePath::Prepare(const ReplicateCall& call,
   }
   const ChunkVersion after{Epoch(request.after_epoch()), request.after_counter()};
   if (after > *gate.known_version && !ReplicationBugIs(ReplicationBug::kGapApplied)) {
-    return Fail(ErrorCode::kBusy, "a write to chunk {} before this one is missing", id);
+    return Fail(ErrorCode::kBusy, "an earlier write to chunk {} is missing", id);
   }
   return *gate.known_version;
 }
 
 Status ReplicaWritePath::WriteTrimmed(ChunkWrite write, const FileState& trim) {
   if (!CrcsMatch(write.offset, write.data, write.crcs)) {
-    return Status::Error(ErrorCode::kCorruption, "bytes for chunk {} do not match their CRC",
+    return Status::Error(ErrorCode::kCorruption, "checksum mismatch in the data for chunk {}",
                          write.id);
   }
   const uint64_t end = EndAfterTrim(trim, write);
@@ -159,7 +159,8 @@ void ReplicaWritePath::Confirm(const ReplicateCall& call, const ChunkGate& gate)
 void ReplicaWritePath::FetchAndRetry(const Attempt& attempt) {
   const ChunkId id = IdOf(attempt.call.request().write().chunk());
   if (attempt.repairs >= kReplicaRepairTries) {
-    return attempt.call.Fail(Status::Error(ErrorCode::kBusy, "chunk {} is missing here", id));
+    return attempt.call.Fail(
+        Status::Error(ErrorCode::kBusy, "chunk {} is missing on this disk", id));
   }
   parts_.workers.urgent.Submit([this, attempt, id] {
     // A copy fails if a later write changes the chunk meanwhile. The primary then sends this write

@@ -25,10 +25,10 @@ Status CheckPower(const v1::SyncChunksRequest& request, int i, const GroupRow& g
   const Epoch oldest(request.oldest_write_epochs(i));
   if (group.power_lost <= oldest) return OkStatus();
   if (ReplicationBugIs(ReplicationBug::kPowerLossForgotten)) return OkStatus();
-  return Status::Error(ErrorCode::kIoError,
-                       "all copies of chunk {} lost power before epoch {}: what was written in "
-                       "epoch {} may be gone",
-                       IdOf(request.chunks(i)), group.power_lost, oldest);
+  return Status::Error(
+      ErrorCode::kIoError,
+      "all replicas of chunk {} lost power before epoch {}: data written in epoch {} may be lost",
+      IdOf(request.chunks(i)), group.power_lost, oldest);
 }
 }  // namespace
 
@@ -59,7 +59,7 @@ Result<Assignment> SyncPath::CheckRole(const v1::ChunkAddress& chunk) const {
   ASSIGN_OR_RETURN(Assignment assignment,
                    parts_.table.CheckLeaseAndEpoch(group, Epoch(chunk.epoch())));
   if (assignment.role == OwnRole::kNone) {
-    return Fail(ErrorCode::kStaleEpoch, "this server is not a member of group {}", group);
+    return Fail(ErrorCode::kStaleEpoch, "this server is not a member of placement group {}", group);
   }
   return assignment;
 }
@@ -209,7 +209,7 @@ void SyncPath::Settle(const OperationPtr& operation) {
     const RequiredMembers required = GroupOf(group).Required();
     if (required.assignment.role != OwnRole::kPrimary) {
       return operation->Finish(
-          Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", group));
+          Status::Error(ErrorCode::kStaleEpoch, "placement group {} has a newer epoch", group));
     }
     // This server may have been away while the others lost power, and lead again.
     if (const Status power = CheckPower(request, i, *required.assignment.row); !power.ok()) {
@@ -236,7 +236,7 @@ void SyncPath::Settle(const OperationPtr& operation) {
   }
   if (operation->call.deadline().Passed()) {
     return operation->Finish(
-        Status::Error(ErrorCode::kDeadlineExceeded, "a member has not synced in time"));
+        Status::Error(ErrorCode::kDeadlineExceeded, "a replica did not sync in time"));
   }
   parts_.workers.urgent.RunAfter(kRetryEvery, [this, operation] { Retry(operation); });
 }

@@ -18,14 +18,14 @@ constexpr uint32_t kReservedBlocksOfFile = (1u << 20) / kBlockSize;
 Status RefusalOfFullDisk(ServerId server, bool warns_mounts, const OwnSpace& own) {
   if (own.frees_room()) {
     return Status::Error(ErrorCode::kUnavailable,
-                         "the disk of server {} is full until the trash has given way", server);
+                         "the disk of server {} is full; waiting for the trash to be purged",
+                         server);
   }
   if (warns_mounts) {
     return Status::Error(ErrorCode::kNoSpace, "the disk of server {} is full", server);
   }
   return Status::Error(ErrorCode::kUnavailable,
-                       "the disk of server {} is full, and its groups have yet to leave it",
-                       server);
+                       "the disk of server {} is full; waiting for rebalancing", server);
 }
 
 // Returns whether a program may have written these absent blocks before. A small file keeps its
@@ -46,7 +46,7 @@ Status WriteAdmission::CheckSessionAndGroup(const Assignment& assignment,
   RETURN_IF_ERROR(CheckIsPrimary(assignment));
   if (group.active_count() < assignment.min_active) {
     return Status::Error(ErrorCode::kBelowMinActive,
-                         "group {} has {} active copies, writes need {}", group.id,
+                         "placement group {} has {} active copies, but writes require {}", group.id,
                          group.active_count(), assignment.min_active);
   }
   return OkStatus();
@@ -63,7 +63,8 @@ Status WriteAdmission::Admit(const Assignment& assignment, const v1::WriteChunkR
     return room;
   const bool is_at_start = request.chunk().index() == 0 && range.end <= kReservedBlocksOfFile;
   if (is_at_start && HasMappedReserve(*assignment.row)) return OkStatus();
-  return Status::Error(ErrorCode::kUnavailable, "mapped pages wait for space: {}", room.message());
+  return Status::Error(ErrorCode::kUnavailable, "memory-mapped writes are waiting for space: {}",
+                       room.message());
 }
 
 // Members hold the same blocks, so what is present here has its room everywhere.
@@ -100,7 +101,8 @@ Status WriteAdmission::CheckRoom(const GroupRow& group) {
       if (parts_.peer_health.ShouldAskSpace(server)) AskSpace(server);
       // Files may have been removed since. A mount drops its bytes for kNoSpace, but retries this.
       if (!recent) {
-        return Status::Error(ErrorCode::kUnavailable, "server {} is being asked for room", server);
+        return Status::Error(ErrorCode::kUnavailable,
+                             "waiting for server {} to report its free space", server);
       }
       return RefusalOfFullDisk(server, parts_.peer_health.IsNearFull(server), parts_.disk.space());
     }

@@ -212,7 +212,7 @@ void WriteForwarder::OnAnswer(const WriteInFlight& flight, ServerId server, uint
   flight.gate->OrderResend([this, flight, server, confirm, trim = FileOf(response.trim())] {
     const Status made = MakeTrim(flight, server, trim);
     if (made.ok()) return confirm();
-    LOG_WARN("a trim that a member made cannot be made here chunk={} server={} reason={}",
+    LOG_WARN("cannot apply a truncation made by another replica chunk={} server={} reason={}",
              flight.write->ordered().id, server, made);
     PutOff(flight, server);
   });
@@ -304,7 +304,8 @@ void WriteForwarder::Settle(const WriteInFlight& flight) {
   const GroupRow& row = *required.assignment.row;
   if (required.assignment.role != OwnRole::kPrimary) {
     if (!End(flight, /*is_complete=*/false)) return;
-    return write.Reject(Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", row.id));
+    return write.Reject(
+        Status::Error(ErrorCode::kStaleEpoch, "placement group {} has a newer epoch", row.id));
   }
   const std::optional<WriteProgress::Verdict> verdict = write.Judge(required.servers);
   if (!verdict) return;

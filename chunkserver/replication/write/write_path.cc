@@ -92,7 +92,7 @@ void WritePath::Turn(const Attempt& attempt) {
   // Not even a retry is answered, because its row may have survived without its bytes.
   if (parts_.disk.AwaitsOtherMember(*operation->assignment.row, id)) {
     return call.Fail(
-        Status::Error(ErrorCode::kUnavailable, "chunk {} waits for another member", id));
+        Status::Error(ErrorCode::kUnavailable, "chunk {} is waiting for another replica", id));
   }
   if (AnswerRetry(attempt)) return;
   if (attempt.access.is_layered()) return TurnOverBases(attempt, *operation);
@@ -121,7 +121,7 @@ void WritePath::TurnOverBases(const Attempt& attempt, const EpochOperation& oper
   };
   if (call.request().fill() == v1::WriteChunkRequest::FILL_HOLE &&
       std::ranges::any_of(view->layers(), is_changing)) {
-    return call.Fail({ErrorCode::kUnavailable, "a lower layer is being changed"});
+    return call.Fail({ErrorCode::kUnavailable, "a lower layer is being modified"});
   }
   const LayeredWrite write = WriteOverBases(store, *view, call);
   if (write.call.has_value()) return Order(attempt, *write.call, operation);
@@ -148,7 +148,8 @@ void WritePath::Order(const Attempt& attempt, const WriteCall& call,
   if (is_missing && !is_new) return FetchMissing(attempt);
   const std::optional<ChunkVersion> version = group.NextVersion(row.epoch);
   if (!version.has_value()) {
-    return call.Fail(Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", row.id));
+    return call.Fail(
+        Status::Error(ErrorCode::kStaleEpoch, "placement group {} has a newer epoch", row.id));
   }
   OrderedWrite ordered = OrderedAt(call, *version, IsBulk(call, *gate));
   if (is_new) ordered.request.clear_must_exist();
@@ -228,7 +229,7 @@ Status WritePath::CheckMayOrder(const Attempt& attempt, const WriteCall& call,
   RETURN_IF_ERROR(parts_.eras.CheckEra(attempt.access.era));
   // The store knows only of trims that found something to cut.
   if (attempt.gate->WasTrimmedSince(chunk.generation())) {
-    return Status::Error(ErrorCode::kStaleGeneration, "chunk {} was trimmed", IdOf(chunk));
+    return Status::Error(ErrorCode::kStaleGeneration, "chunk {} was truncated", IdOf(chunk));
   }
   if (attempt.is_fold) return admission_.CheckSessionAndGroup(assignment, call.request());
   return admission_.Admit(assignment, call.request(), RangeOf(call), attempt.access.is_layered());
@@ -254,7 +255,7 @@ void WritePath::FetchMissing(const Attempt& attempt) {
         attempt.repairs < kRepairTries
             ? repair_.RepairMissing(PgId(chunk.group()), Epoch(chunk.epoch()), IdOf(chunk),
                                     chunk.generation(), call.request().may_create())
-            : Status(ErrorCode::kUnavailable, "the chunk keeps vanishing");
+            : Status(ErrorCode::kUnavailable, "the chunk is still missing after repeated attempts");
     fetched.ok() ? OrderAgain(attempt) : FailForMissingChunk(call, fetched);
   });
 }
@@ -264,7 +265,7 @@ void WritePath::Heal(const Attempt& attempt, const GroupRowPtr& row) {
   parts_.workers.urgent.Submit([this, attempt, row] {
     const Status healed = attempt.repairs < kRepairTries
                               ? repair_.HealTornChunk(*row, IdOf(attempt.call.request().chunk()))
-                              : Status(ErrorCode::kUnavailable, "the chunk stays in doubt");
+                              : Status(ErrorCode::kUnavailable, "the chunk is still unverified");
     healed.ok() ? OrderAgain(attempt) : attempt.call.Fail(healed);
   });
 }

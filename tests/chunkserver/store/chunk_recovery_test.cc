@@ -102,8 +102,8 @@ TEST_F(ChunkRecoveryTest, EveryKindOfAdoptionIsLoggedWithItsPlace) {
   ASSERT_OK(InitLogging({.name = "test"}));
   const std::string log = *LoadFile(PosixFiles(), directory_ + "/log");
   for (const int byte : {0, 4096, 8192}) {
-    EXPECT_THAT(log, testing::HasSubstr(fmt::format("as they are chunk={} blocks=1 from_byte={} ",
-                                                    kChunk, byte)));
+    EXPECT_THAT(log, testing::HasSubstr(fmt::format(
+                         "without verification chunk={} blocks=1 from_byte={} ", kChunk, byte)));
   }
 }
 
