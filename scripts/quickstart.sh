@@ -12,18 +12,18 @@ esac
 directory=${1:-${XDG_STATE_HOME:-$HOME/.local/state}/cairn/quickstart}
 mount_point=$directory/mnt
 
-echo "== 1 of 4: installing the packages that are missing"
+echo "== 1 of 4: installing missing packages"
 scripts/install_packages.sh --runtime
 
 echo "== 2 of 4: building the four programs; on two cores the first build takes about six minutes"
 cmake --preset release >/dev/null
 cmake --build --preset release --target programs
 
-echo "== 3 of 4: starting a cluster on this machine, and mounting it"
+echo "== 3 of 4: starting and mounting a local cluster"
 export PATH="$PWD/build/release/bin:$PATH"
 cairn dev up --dir "$directory" --chunk 3 --copies 3 --mount "$mount_point"
 
-echo "== 4 of 4: copying the C++ headers of this machine in, and comparing them"
+echo "== 4 of 4: copying the system C++ headers to the mount and verifying them"
 target=$mount_point/include
 rm -rf "$target"
 cp -a /usr/include/c++ "$target"
@@ -37,9 +37,9 @@ cat <<EOF
 
 Mounted at $mount_point after $((SECONDS / 60)) min $((SECONDS % 60)) s.
 With PATH=$PWD/build/release/bin:\$PATH, try:
-  cairn where $example        which chunkservers hold a file
-  cairn dev kill chunk 2 --dir $directory     kill -9 one of them; go on reading and writing
-  cairn health --dir $directory               what is wrong, in words
-  cairn dev start chunk 2 --dir $directory    watch it catch up
-  cairn dev down --wipe --dir $directory      the end: no process, no mount, no files
+  cairn where $example        show which chunkservers store a file
+  cairn dev kill chunk 2 --dir $directory     kill a chunkserver; reads and writes continue
+  cairn health --dir $directory               list current problems
+  cairn dev start chunk 2 --dir $directory    restart it and watch it recover
+  cairn dev down --wipe --dir $directory      unmount, stop the cluster and delete its data
 EOF

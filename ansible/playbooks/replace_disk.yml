@@ -23,7 +23,7 @@
       ansible.builtin.import_role:
         name: chunkserver
 
-    - name: Restore the copies
+    - name: Restore redundancy
       ansible.builtin.import_role:
         name: chunkserver
         tasks_from: replace

@@ -33,7 +33,7 @@
       ansible.builtin.import_role:
         name: monitoring
 
-- name: Tell all hosts the new list of metaservers
+- name: Update the list of metaservers on all hosts
   hosts: cairn_metaservers:cairn_chunkservers:cairn_clients
   gather_facts: false
   become: true

@@ -27,7 +27,7 @@
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Wait until the cluster can spare a host
+    - name: Wait until a host can be stopped safely
       ansible.builtin.import_role:
         name: common
         tasks_from: wait

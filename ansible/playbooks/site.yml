@@ -35,7 +35,7 @@
       ansible.builtin.import_role:
         name: metaserver
 
-    - name: Found the cluster if it is new
+    - name: Initialize the cluster if it is new
       ansible.builtin.import_role:
         name: metaserver
         tasks_from: found

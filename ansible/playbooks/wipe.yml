@@ -19,7 +19,7 @@
       ansible.builtin.assert:
         that: cairn_confirm | string == cairn_cluster_name
         quiet: true
-        fail_msg: That is not the cairn_cluster_name of this inventory. Nothing was deleted.
+        fail_msg: The name does not match cairn_cluster_name in this inventory. Nothing was deleted.
 
     - name: Check that the hosts belong to that cluster
       ansible.builtin.shell: |
@@ -55,7 +55,7 @@
         tasks_from: wipe
       when: "'cairn_metaservers' in group_names"
 
-    - name: Delete the certificates, but not a CA that is kept among them
+    - name: Delete the certificates, except for a CA stored with them
       ansible.builtin.shell:
         cmd: |
           cd /etc/cairn/tls || exit 1

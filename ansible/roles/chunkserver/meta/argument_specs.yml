@@ -15,9 +15,9 @@ argument_specs:
       cairn_chunkserver_settings:
         type: dict
         default: {}
-        description: Further keys of chunkserver.toml.
+        description: Additional keys for chunkserver.toml.
   replace:
-    short_description: Take empty disks into use, restore all copies and remove the lost disks
+    short_description: Add empty disks, restore redundancy and remove the lost disks
     options:
       cairn_replaces:
         type: str

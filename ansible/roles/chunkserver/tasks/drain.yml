@@ -2,7 +2,7 @@
 - name: Find the chunkserver
   ansible.builtin.import_tasks: check_known.yml
 
-- name: Take the chunkserver out of the cluster
+- name: Remove the chunkserver from the cluster
   delegate_to: "{{ cairn_admin_host }}"
   vars:
     cairn_numbers: "{{ cairn_own_disks | map(attribute='chunkserver') | unique }}"

@@ -9,6 +9,6 @@
     cairn_settings: >-
       {{ cairn_chunkserver_settings | combine({'directories': cairn_disks, 'host': cairn_own_address, 'rack': cairn_rack | string}) }}
 
-- name: Note which cluster the disks belong to
+- name: Record which cluster the disks belong to
   ansible.builtin.set_fact:
     cairn_disk_clusters: "{{ cairn_identities.stdout | regex_findall('(?m)^cluster (.+)$') }}"

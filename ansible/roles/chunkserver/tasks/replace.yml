@@ -19,14 +19,14 @@
     cairn_down_disks: "{{ cairn_all_disks | rejectattr('up') }}"
     cairn_lost_disks: "{{ cairn_down_disks | selectattr('host', 'eq', cairn_replaces | default(cairn_own_address)) | map(attribute='server') }}"
   block:
-    - name: Check that the right host was named
+    - name: Check that the correct host was specified
       ansible.builtin.assert:
         that: cairn_lost_disks | length > 0 or cairn_down_disks | length == 0
         quiet: true
         fail_msg: >-
           The disks that are down are on {{ cairn_down_disks | map(attribute='host') | unique | join(', ') }}.
-          If they are lost for good, name their host with -e cairn_replaces=HOST.
-          `cairn disk remove NUMBER --dry-run` shows what would be lost without one.
+          If they are permanently lost, specify their host with -e cairn_replaces=HOST. `cairn disk remove
+          NUMBER --dry-run` shows what removing a disk would lose.
 
     - name: Start the repair without waiting for them
       ansible.builtin.command: cairn repair now --server {{ item }}

@@ -7,7 +7,7 @@
         state: stopped
 
     # Otherwise a report of full copies could still describe the process that has just ended.
-    - name: Wait until the cluster has noticed
+    - name: Wait until the cluster detects the shutdown
       ansible.builtin.command: cairn disk ls --json
       delegate_to: "{{ cairn_admin_host }}"
       register: cairn_disk_ls

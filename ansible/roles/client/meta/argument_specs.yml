@@ -17,7 +17,7 @@ argument_specs:
           directory:
             type: str
             default: /
-            description: The directory of the cluster that appears there.
+            description: The cluster directory to mount.
           options:
             type: list
             elements: str

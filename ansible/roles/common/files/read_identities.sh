@@ -18,7 +18,7 @@ for directory; do
   if [ -e "$directory" ]; then
     other=$(find "$directory/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name lock -print -quit)
     [ -z "$other" ] ||
-      fail "$directory holds $other and is no data directory of Cairn. Name an empty directory."
+      fail "$directory holds $other and is not a Cairn data directory. Use an empty directory."
   fi
   echo "empty $directory"
 done

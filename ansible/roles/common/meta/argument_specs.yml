@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Install Cairn's packages and tell the host where the metaservers are
+    short_description: Install Cairn's packages and configure the metaserver addresses
     options:
       cairn_cluster_name:
         type: str
@@ -17,7 +17,7 @@ argument_specs:
       cairn_package_version:
         type: str
         default: ""
-        description: The version to take from apt's sources, such as 0.4.0. If empty, the newest is taken.
+        description: The version to install from apt's sources, such as 0.4.0. If empty, the newest is installed.
       cairn_allow_downgrade:
         type: bool
         default: false
@@ -29,7 +29,7 @@ argument_specs:
       cairn_copies:
         type: int
         default: 3
-        description: The number of copies of each chunk. It is used only when the cluster is founded.
+        description: The number of copies of each chunk. It is used only when the cluster is initialized.
       cairn_wait_seconds:
         type: int
         default: 600
@@ -42,7 +42,7 @@ argument_specs:
         type: list
         elements: str
         default: []
-        description: Health codes that no playbook waits for.
+        description: Health codes that playbooks ignore while waiting.
       cairn_admin_host:
         type: str
         description: The metaserver host that runs the cairn commands. The default is the first that is not cairn_host.

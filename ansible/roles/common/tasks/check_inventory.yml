@@ -19,7 +19,7 @@
     quiet: true
     fail_msg: Set cairn_cluster_name for all hosts to a word that begins with a letter, such as main or lab-2.
 
-- name: Check the host to work on
+- name: Check the target host
   ansible.builtin.assert:
     that: cairn_host | default('') in groups[cairn_host_group]
     quiet: true

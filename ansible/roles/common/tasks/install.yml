@@ -1,5 +1,5 @@
 ---
-- name: Take the packages from the control machine
+- name: Use the packages on the control machine
   when: cairn_package_dir | length > 0
   vars:
     cairn_debs: "{{ query('ansible.builtin.fileglob', (cairn_package_dir | expanduser | realpath) ~ '/' ~ item ~ '_*.deb') }}"

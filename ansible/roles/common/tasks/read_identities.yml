@@ -1,5 +1,5 @@
 ---
-- name: Check that the data directories are empty or Cairn's own
+- name: Check that the data directories are empty or belong to Cairn
   ansible.builtin.command:
     argv: "{{ ['bash', '-s'] + cairn_directories }}"
     stdin: "{{ lookup('ansible.builtin.file', 'read_identities.sh') }}"

@@ -1,5 +1,5 @@
 ---
-- name: Wait until the cluster can spare a server
+- name: Wait until a server can be stopped safely
   ansible.builtin.import_tasks: wait.yml
 
 - name: Restart the server

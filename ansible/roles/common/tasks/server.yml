@@ -3,10 +3,10 @@
 - name: Inspect the data directories
   ansible.builtin.import_tasks: read_identities.yml
 
-- name: Check that the server does not leave its data for empty directories
+- name: Check that empty directories do not replace existing data directories
   when: cairn_empty_directories | length == cairn_directories | length
   block:
-    - name: Read the present configuration
+    - name: Read the current configuration
       ansible.builtin.command: cairn config show {{ cairn_kind }} --json
       register: cairn_present
       changed_when: false
@@ -16,7 +16,7 @@
     - name: Look for data in its directories
       ansible.builtin.shell: |
         if [ -e {{ item | quote }}/identity ] && [ ! -e {{ item | quote }}/disk-failed ]; then
-          echo {{ item | quote }} holds the data of this server. Name it in the inventory, or move it away. >&2
+          echo {{ item | quote }} holds the data of this server. Add it to the inventory, or move it. >&2
           exit 1
         fi
       vars:

@@ -10,7 +10,7 @@ argument_specs:
       cairn_metaserver_settings:
         type: dict
         default: {}
-        description: Further keys of metaserver.toml.
+        description: Additional keys for metaserver.toml.
   join:
     short_description: Make the host's metaserver a voter, in place of another one
     options:

@@ -1,5 +1,5 @@
 ---
-- name: Ask for the group
+- name: Query the metaserver group
   ansible.builtin.import_tasks: list.yml
 
 - name: Change the membership
@@ -18,8 +18,8 @@
           - cairn_old_address == cairn_own_address or cairn_old_address not in cairn_metaserver_addresses
         quiet: true
         fail_msg: >-
-          The cluster's metaservers are {{ cairn_members | map(attribute='address') | join(', ') }}. Take the one
-          that leaves out of cairn_metaservers, and name its host with -e cairn_replaces=HOST.
+          The cluster's metaservers are {{ cairn_members | map(attribute='address') | join(', ') }}. Remove
+          the one being replaced from cairn_metaservers, and specify its host with -e cairn_replaces=HOST.
 
     # A lost member leaves first and a working one last, which keeps the majority as safe as it can be.
     - name: Remove the lost member
@@ -32,7 +32,7 @@
       when: (cairn_own_address ~ ':7400') not in cairn_working_voters
       changed_when: true
 
-    - name: Remove the old member that still works
+    - name: Remove the old member that is still running
       ansible.builtin.command: cairn meta remove {{ item }}
       loop: "{{ cairn_old | difference(cairn_lost) | map(attribute='server') }}"
       when: cairn_old_address != cairn_own_address

@@ -10,4 +10,4 @@ argument_specs:
       cairn_health_interval_seconds:
         type: int
         default: 60
-        description: The time between two checks.
+        description: The interval between checks.
