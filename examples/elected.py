@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""One of several candidates serves, and the next takes over when it dies. Clients read its address
-in SERVICE/leader, and SERVICE/members lists all that are alive.
+"""Leader election: one candidate serves, and another takes over when it dies. Clients read the
+leader's address from SERVICE/leader. SERVICE/members lists the live candidates.
 
   elected.py SERVICE ADDRESS
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Compresses each file that any machine finishes in INBOX, into OUTBOX. After a restart it goes on
-where it has ended.
+"""Compresses each file that any host finishes writing in INBOX into OUTBOX. After a restart it
+resumes where it stopped.
 
   pipeline.py INBOX OUTBOX
 """

@@ -64,7 +64,7 @@ Result<Descriptor> OpenSpoolFile() {
   Descriptor file(::open(place.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
   // A container may have no directory for such files.
   if (!file.is_open()) file = Descriptor(::memfd_create("cairn", MFD_CLOEXEC));
-  if (!file.is_open()) return Fail(Status::FromErrno(errno, "a temporary file"));
+  if (!file.is_open()) return Fail(Status::FromErrno(errno, "cannot create a temporary file"));
   return file;
 }
 
@@ -86,8 +86,8 @@ Status StagedContents::Fill(std::string_view head, int rest, v1::Step& put) {
   const std::string path =
       fmt::format("{}.cairn-put.{:08x}{:08x}", put.path().substr(0, put.path().rfind('/') + 1),
                   random(), random());
-  const std::string what =
-      "a hidden file beside " + (put.path().empty() ? "the new one" : Printable(put.path()));
+  const std::string what = "cannot write a temporary file next to " +
+                           (put.path().empty() ? "the new file" : Printable(put.path()));
   const Descriptor file(::openat(directory_, path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                                  ModeOfStaged(directory_, put)));
   if (!file.is_open()) return Status::FromErrno(errno, what);

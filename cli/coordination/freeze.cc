@@ -37,13 +37,13 @@ ExitCode PrintFrozenState(const FreezeOptions& options, const v1::StepResult& to
                {"notice_seconds", top.seconds()}},
               console);
   } else if (top.is_thawing()) {
-    console.out << fmt::format("{} is thawing, and can be changed within {}.\n", path,
+    console.out << fmt::format("{} is thawing and will be writable within {}.\n", path,
                                DurationInWords(top.seconds() + kThawMarginSeconds));
   } else if (top.is_frozen()) {
-    console.out << fmt::format("{} is frozen, with a notice of {}.\n", path,
+    console.out << fmt::format("{} is frozen, with a thaw delay of {}.\n", path,
                                DurationInWords(top.seconds()));
   } else {
-    console.out << fmt::format("{} can be changed again.\n", path);
+    console.out << fmt::format("{} is writable again.\n", path);
   }
   return ExitCode::kOk;
 }
@@ -66,7 +66,7 @@ Result<ExitCode> RunFreezeVerb(const FreezeOptions& options, const Console& cons
   }
   ASSIGN_OR_RETURN(const uint32_t seconds, ParseStepSeconds(options.notice));
   if (seconds > kLongestFreezeNoticeSeconds) {
-    return Fail(ErrorCode::kInvalidArgument, "the notice must be from a second to an hour");
+    return Fail(ErrorCode::kInvalidArgument, "--notice must be between 1 second and 1 hour");
   }
   ASSIGN_OR_RETURN(TransactionCaller caller, TransactionCaller::Open(options.path));
   RETURN_IF_ERROR(SyncAtOrBelow(caller.directory().string()));
@@ -81,13 +81,14 @@ Result<ExitCode> RunThawVerb(const FreezeOptions& options, const Console& consol
   ASSIGN_OR_RETURN(v1::StepResult top, caller.Run(StepAt(v1::Step::THAW, "")));
   if (options.no_wait) return PrintFrozenState(options, top, console);
   const std::chrono::seconds wait(top.seconds() + kThawMarginSeconds);
-  console.err << fmt::format("cairn: waiting up to {}, until no mount relies on the freeze\n",
+  console.err << fmt::format("cairn: waiting up to {} for the thaw delay to expire\n",
                              DurationInWords(static_cast<uint64_t>(wait.count())));
   // Each new leader begins the wait again.
   const Deadline deadline = Deadline::After(3 * wait + std::chrono::minutes(1));
   while (top.is_thawing()) {
     if (deadline.Passed()) {
-      return Fail(ErrorCode::kDeadlineExceeded, "{} is still thawing, and that goes on by itself",
+      return Fail(ErrorCode::kDeadlineExceeded,
+                  "{} is still thawing; the thaw continues in the background",
                   Printable(options.path));
     }
     std::this_thread::sleep_for(kThawPollInterval);
@@ -101,28 +102,29 @@ Result<ExitCode> RunThawVerb(const FreezeOptions& options, const Console& consol
 }  // namespace
 
 void AddFreezeVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("freeze", "Makes a tree unchangeable, and faster to read");
+  CLI::App& verb =
+      *app.add_subcommand("freeze", "Make a directory tree read-only and faster to read");
   auto options = std::make_shared<FreezeOptions>();
-  verb.add_option("directory", options->path, "A directory below a mount")->required();
+  verb.add_option("directory", options->path, "Directory on a Cairn mount")->required();
   verb.add_option("--notice", options->notice,
-                  "Readers go on so long without a leader, and a thaw takes so long; up to 1h")
+                  "Thaw delay, which is also how long reads continue without a leader (at most 1h)")
       ->type_name("DURATION")
       ->capture_default_str();
   verb.add_flag("--list", options->list,
-                "List the frozen trees that contain the path or lie below it")
+                "List the frozen trees that contain the path or are below it")
       ->excludes("--notice");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunFreezeVerb(*options, console); };
   });
 }
 
 void AddThawVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("thaw", "Lets a frozen tree be changed, after its notice");
+  CLI::App& verb = *app.add_subcommand("thaw", "Make a frozen tree writable after its thaw delay");
   auto options = std::make_shared<FreezeOptions>();
-  verb.add_option("directory", options->path, "The top of a frozen tree")->required();
-  verb.add_flag("--no-wait", options->no_wait, "End as soon as the notice has begun");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_option("directory", options->path, "Root of a frozen tree")->required();
+  verb.add_flag("--no-wait", options->no_wait, "Start the thaw and exit without waiting");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunThawVerb(*options, console); };
   });

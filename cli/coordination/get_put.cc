@@ -57,7 +57,8 @@ Result<TaggedContents> FetchTagged(const GetOptions& options) {
     if (found.inode() == 0) return Fail(ErrorCode::kNotFound, "{} does not exist", shown);
     if (options.only_tag || found.has_data()) return TaggedContents{found, Descriptor()};
     if (!S_ISREG(found.mode())) {
-      return Fail(ErrorCode::kInvalidArgument, "{} is no regular file; --tag tells its tag", shown);
+      return Fail(ErrorCode::kInvalidArgument,
+                  "{} is not a regular file; use --tag to print its tag", shown);
     }
     ASSIGN_OR_RETURN(Descriptor copy,
                      CopyLargeFile(caller.descriptor(), get.path(), found.inode()));
@@ -65,7 +66,7 @@ Result<TaggedContents> FetchTagged(const GetOptions& options) {
     ASSIGN_OR_RETURN(found, caller.Run(get));
     if (copy.is_open() && found.tag() == tag_before) return TaggedContents{found, std::move(copy)};
   }
-  return Fail(ErrorCode::kBusy, "{} has changed during each of {} reads", shown,
+  return Fail(ErrorCode::kBusy, "{} changed during each of {} read attempts; try again", shown,
               kMostReadsOfChangingFile);
 }
 
@@ -92,7 +93,7 @@ Result<ExitCode> RunGetVerb(const GetOptions& options, const Console& console) {
   if (options.json) {
     Json answer = {{"tag", found.tag()}, {"size", std::to_string(found.size())}};
     if (shows_contents && contents.copy.is_open()) {
-      return Fail(ErrorCode::kInvalidArgument, "{} is too large for JSON: name a file for its copy",
+      return Fail(ErrorCode::kInvalidArgument, "{} is too large for JSON: specify an output file",
                   Printable(options.path));
     }
     if (shows_contents) {
@@ -105,7 +106,7 @@ Result<ExitCode> RunGetVerb(const GetOptions& options, const Console& console) {
     console.err << "cairn: tag " + found.tag() + "\n";
     RETURN_IF_ERROR(PassContents(contents, [&](std::string_view piece) {
       if (console.out << piece << std::flush) return OkStatus();
-      return Status(ErrorCode::kIoError, "the output cannot be written");
+      return Status(ErrorCode::kIoError, "cannot write to standard output");
     }));
   } else {
     console.out << found.tag() << "\n";
@@ -175,44 +176,46 @@ Result<ExitCode> RunPutVerb(const PutOptions& options, const Console& console) {
 }  // namespace
 
 void AddGetVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("get", "Reads a file, and the tag of exactly those bytes");
-  verb.footer("Of a symbolic link it reads the target's path, and the tag of the link.");
+  CLI::App& verb = *app.add_subcommand("get", "Read a file and its version tag atomically");
+  verb.footer("For a symbolic link, print the link's target and the tag of the link itself.");
   auto options = std::make_shared<GetOptions>();
-  verb.add_option("file", options->path, "A file below a mount")->required();
+  verb.add_option("file", options->path, "File on a Cairn mount")->required();
   CLI::Option* out = verb.add_option("out", options->out,
-                                     "Copy it here, and print the tag. Otherwise the contents are "
-                                     "printed, and the tag goes to standard error");
+                                     "Write the contents to this file and print the tag (default: "
+                                     "print the contents, with the tag on standard error)");
   verb.add_flag("--tag", options->only_tag, "Print only the tag")->excludes(out);
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunGetVerb(*options, console); };
   });
 }
 
 void AddPutVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("put", "Replaces a file at once, if it has not changed");
+  CLI::App& verb =
+      *app.add_subcommand("put", "Replace a file atomically, optionally with compare-and-swap");
   verb.footer(
-      "It prints the new tag, or the path of a sequential file.\n"
-      "Exit code 9: the condition has failed. 10: the outcome is unknown.");
+      "Prints the new tag, or the path with --sequential.\n"
+      "Exit code 9: the condition failed. 10: the outcome is unknown.");
   auto options = std::make_shared<PutOptions>();
-  verb.add_option("file", options->path, "A file below a mount")->required();
+  verb.add_option("file", options->path, "File on a Cairn mount")->required();
   CLI::Option* text =
-      AddTextOption(verb, "text", options->text, "The contents, or else standard input");
-  CLI::Option* tag = AddTextOption(verb, "--if", options->tag, "Only if the file has this tag");
+      AddTextOption(verb, "text", options->text, "File contents (default: standard input)");
+  CLI::Option* tag =
+      AddTextOption(verb, "--if", options->tag, "Write only if the file has this tag");
   tag->type_name("TAG");
   CLI::Option* absent =
-      verb.add_flag("--if-absent", options->if_absent, "Only if there is no such file")
+      verb.add_flag("--if-absent", options->if_absent, "Write only if the file does not exist")
           ->excludes(tag);
   CLI::Option* ttl = AddTextOption(verb, "--ttl", options->ttl, "Remove the file after this time");
   ttl->type_name("DURATION");
-  CLI::Option* mode = AddTextOption(verb, "--mode", options->mode, "Its rights, in octal");
+  CLI::Option* mode = AddTextOption(verb, "--mode", options->mode, "File permissions, in octal");
   CLI::Option* sequential =
-      verb.add_flag("--sequential", options->sequential, "Add a rising number to the name");
+      verb.add_flag("--sequential", options->sequential, "Append a sequence number to the name");
   sequential->excludes(tag, absent);
-  verb.add_flag("--renew", options->renew, "Only set the time to live; with 0s the file stays")
+  verb.add_flag("--renew", options->renew, "Only update the time to live; 0s disables expiry")
       ->needs(ttl)
       ->excludes(text, absent, mode, sequential);
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunPutVerb(*options, console); };
   });

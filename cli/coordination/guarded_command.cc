@@ -115,7 +115,7 @@ class CommandWatch {
     // A background `git gc`, say, must remove its lock files.
     if (ReapChildren() && !KillChildrenExceptFilters(SIGTERM))
       ::dprintf(STDERR_FILENO,
-                "cairn: ending the background processes that the command did not wait for\n");
+                "cairn: terminating background processes that the command did not wait for\n");
     for (const Deadline end = Deadline::After(std::chrono::seconds(1));
          ReapChildren() && !end.Passed();) {
       if (const std::optional<EndCause> cause = Wait()) return *cause;
@@ -282,7 +282,8 @@ Result<CommandEnd> RunGuarded(const GuardedCommand& command, const HeldSignals& 
   if (!end) EndAllDescendants();
   confirmer.join();
   if (end) return *end;
-  return Fail(ErrorCode::kIoError, "the guard of the command was killed, and so was the command");
+  return Fail(ErrorCode::kIoError,
+              "the command was killed because its supervisor process was killed");
 }
 
 std::string CommandEndText(const GuardedCommand& command, const CommandEnd& end) {
@@ -294,7 +295,7 @@ std::string CommandEndText(const GuardedCommand& command, const CommandEnd& end)
       return fmt::format("the cluster has not confirmed the lock for {} s, so {} was killed",
                          PollMilliseconds(kLongestUnconfirmedLock) / 1000, name);
     case EndCause::kTimedOut:
-      return fmt::format("the time is up, so {} was killed", name);
+      return fmt::format("the timeout expired, so {} was killed", name);
     case EndCause::kExited:
       break;
   }

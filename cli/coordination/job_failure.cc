@@ -48,8 +48,9 @@ void PrintDeadLetter(const Json& letter, const Console& console) {
     return;
   }
   if (letter["cause"].is_null()) {
-    console.out << Printable(text("job"))
-                << ": no record: its worker or its writer's mount died, or you may not read it\n";
+    console.out
+        << Printable(text("job"))
+        << ": no record: the worker or the submitting mount died, or you lack read permission\n";
     return;
   }
   console.out << Printable(fmt::format("{}: attempt {} on {}: {}", text("job"), text("attempt"),
@@ -117,10 +118,10 @@ std::string LoadJobHistory(int job, uint32_t attempt) {
 }
 
 void AddQueueDeadVerb(CLI::App& queue, Action& chosen) {
-  CLI::App& verb = *queue.add_subcommand("dead", "List dead letters, and why they failed");
+  CLI::App& verb = *queue.add_subcommand("dead", "List dead letters and why they failed");
   auto options = std::make_shared<DeadLetterOptions>();
-  verb.add_option("directory", options->path, "A queue")->required();
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_option("directory", options->path, "Queue directory")->required();
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunQueueDead(*options, console); };
   });

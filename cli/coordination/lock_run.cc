@@ -51,7 +51,7 @@ Result<Descriptor> TakeRunLock(const LockRunOptions& options) {
     struct stat locked{};
     if (!file.is_open() || ::fstat(file.get(), &locked) != 0) break;
     if (!S_ISREG(locked.st_mode)) {
-      return Fail(ErrorCode::kInvalidArgument, "{} is no regular file", Printable(path));
+      return Fail(ErrorCode::kInvalidArgument, "{} is not a regular file", Printable(path));
     }
     if (::flock(file.get(), how) != 0) {
       if (errno != EWOULDBLOCK) return Fail(Status::FromErrno(errno, "lock " + Printable(path)));
@@ -73,17 +73,20 @@ Result<uint64_t> FetchLockToken(int file, Duration patience) {
   while (::ioctl(file, kLockTokenRequest, &token) != 0) {
     const int error = errno;
     if (error == ENOLCK) return Fail(ErrorCode::kNoLocks, "the lock was lost");
-    if (error == ENOTCONN) return Fail(ErrorCode::kNoLocks, "the lock was lost with its mount");
+    if (error == ENOTCONN)
+      return Fail(ErrorCode::kNoLocks, "the lock was lost because the mount disconnected");
     if (error == ENOTTY) {
-      return Fail(ErrorCode::kUnimplemented,
-                  "the mount is of an older release, which has no tokens");
+      return Fail(
+          ErrorCode::kUnimplemented,
+          "the mount runs an older release without fencing tokens: upgrade the client and remount");
     }
     if (error == EOPNOTSUPP) {
       return Fail(ErrorCode::kNotSupported,
-                  "this needs cluster version 3: upgrade all servers, then run 'cairn upgrade "
-                  "finalize'");
+                  "fencing tokens require cluster version 3: upgrade all servers, then run 'cairn "
+                  "upgrade finalize'");
     }
-    if (error != ETIMEDOUT && error != EINTR) return Fail(Status::FromErrno(error, "the lock"));
+    if (error != ETIMEDOUT && error != EINTR)
+      return Fail(Status::FromErrno(error, "cannot get the fencing token"));
     if (deadline.Passed()) return Fail(ErrorCode::kUnavailable, "no leader has confirmed the lock");
   }
   return token;
@@ -122,7 +125,7 @@ Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, WriteScop
   };
   const Result<uint64_t> token = FetchLockToken(file, kLongestUnconfirmedLock);
   if (!token && token.error().code() == ErrorCode::kNoLocks) {
-    return report_loss("the lock was lost before the command began");
+    return report_loss("the lock was lost before the command started");
   }
   RETURN_IF_ERROR(token);
   // A command may remove the file as its last step, so one check without it does not count.
@@ -155,7 +158,7 @@ Result<ExitCode> RunUnderLock(const LockRunOptions& options, int file, WriteScop
     StoreLockHistory(file, scope.history());
   const Result<bool> is_held = HoldsLockToken(file, *token, kLongestUnconfirmedLock);
   if (!is_held) return report_loss("after the command, " + is_held.error().message());
-  if (!*is_held) return report_loss("the lock was lost before the command's work was safe");
+  if (!*is_held) return report_loss("the lock was lost before the command's writes were synced");
   RETURN_IF_ERROR(synced);
   RETURN_IF_ERROR(StatusOfSync(*synced));
   if (has_rival)
@@ -171,7 +174,7 @@ Result<ExitCode> RunLockRun(const LockRunOptions& options, const Console& consol
   if (const auto found = FindLocalFile(options.path);
       found && found->inode >= kFirstInodeInSnapshots) {
     return Fail(ErrorCode::kReadOnly,
-                "{} lies in a snapshot, where no lock excludes another host: lock a live file",
+                "{} is in a snapshot, where locks do not apply across hosts: lock a live file",
                 Printable(options.path));
   }
   const Result<Descriptor> file = TakeRunLock(options);
@@ -196,23 +199,23 @@ Result<ExitCode> RunLockRun(const LockRunOptions& options, const Console& consol
 }  // namespace
 
 void AddLockRunVerb(CLI::App& lock, Action& chosen) {
-  CLI::App& verb = *lock.add_subcommand("run", "Runs a command for as long as it holds a lock");
+  CLI::App& verb = *lock.add_subcommand("run", "Run a command while holding a cluster-wide lock");
   verb.footer(
-      "The command gets the lock's fencing token in CAIRN_LOCK_TOKEN, and its exit code is passed\n"
-      "on. Exit code 9: another holds the lock. 11: the lock was lost, and the command killed.");
+      "The command receives the fencing token in CAIRN_LOCK_TOKEN, and its exit code is returned.\n"
+      "Exit code 9: another process holds the lock. 11: the lock was lost and the command killed.");
   auto options = std::make_shared<LockRunOptions>();
-  verb.add_option("file", options->path, "A file below a mount; it is made if it is missing")
+  verb.add_option("file", options->path, "Lock file on a Cairn mount; created if missing")
       ->required();
   verb.add_option("command", options->command, "The command and its arguments, after --")
       ->required();
-  verb.add_flag("--shared", options->shared, "Let others with --shared run at the same time");
-  verb.add_flag("--no-wait", options->no_wait, "Fail if another holds the lock");
+  verb.add_flag("--shared", options->shared, "Take a shared lock instead of an exclusive one");
+  verb.add_flag("--no-wait", options->no_wait, "Fail if another process holds the lock");
   verb.add_flag("--no-sync", options->no_sync,
                 "Unlock without syncing what the command has written");
   verb.add_flag("--sync-mount", options->sync_mount,
                 "Also sync other processes' writes, such as a daemon's")
       ->excludes("--no-sync");
-  verb.add_flag("--json", options->json, "Tell a failure in JSON");
+  verb.add_flag("--json", options->json, "Print errors as JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunLockRun(*options, console); };
   });

@@ -86,7 +86,7 @@ void OutputTail::PassOn(Stream& stream) {
   if (written.ok() || stream.targets.back() != STDOUT_FILENO) return;
   status_ = Status::Error(
       ErrorCode::kIoError, "cannot {}: {}",
-      stream.result >= 0 ? "keep the result in $TMPDIR" : "pass on the command's output",
+      stream.result >= 0 ? "store the result in $TMPDIR" : "forward the command's output",
       written.message());
   stream.reader = Descriptor();
 }

@@ -52,7 +52,7 @@ Result<v1::Step> PlanQueue(const QueueOptions& options) {
   }
   if (options.delay) {
     ASSIGN_OR_RETURN(const uint32_t seconds, ParseStepSeconds(*options.delay, /*least=*/0));
-    if (seconds > 86'400) return Fail(ErrorCode::kInvalidArgument, "the delay is at most a day");
+    if (seconds > 86'400) return Fail(ErrorCode::kInvalidArgument, "--delay must be at most 1 day");
     settings.set_delay_ms(seconds * 1000);
   }
   return step;
@@ -84,7 +84,7 @@ Result<ExitCode> RunQueueCreate(const QueueOptions& options, const Console& cons
   if (options.json) {
     PrintJson(QueueJson(options.path, queue), console);
   } else {
-    console.out << fmt::format("{} is a queue. A job has {} of up to {}.\n",
+    console.out << fmt::format("{} is a queue. Each job gets {} of up to {}.\n",
                                Printable(options.path),
                                CountText(queue.settings().attempts(), "attempt"),
                                DurationInWords(queue.settings().timeout_seconds()));
@@ -96,11 +96,11 @@ Result<ExitCode> RunQueueCreate(const QueueOptions& options, const Console& cons
 Result<std::vector<std::string>> ReadJobLines() {
   ASSIGN_OR_RETURN(const std::string input, ReadAtMost(STDIN_FILENO, kMostBytesOfJobLines + 1));
   if (input.size() > kMostBytesOfJobLines) {
-    return Fail(ErrorCode::kTooLarge, "the lines have more than {}",
+    return Fail(ErrorCode::kTooLarge, "the input exceeds {}: submit it in smaller batches",
                 FormatBytes(kMostBytesOfJobLines));
   }
   if (input.find('\0') != std::string::npos) {
-    return Fail(ErrorCode::kInvalidArgument, "the lines have NUL bytes: convert them to UTF-8");
+    return Fail(ErrorCode::kInvalidArgument, "the input contains NUL bytes: convert it to UTF-8");
   }
   std::vector<std::string> jobs;
   size_t number = 0;
@@ -108,7 +108,7 @@ Result<std::vector<std::string>> ReadJobLines() {
     line = absl::StripSuffix(line, "\r");
     ++number;
     if (line.size() >= kMostStepBytes) {
-      return Fail(ErrorCode::kTooLarge, "line {} has more than 4 KiB, so no job was put", number);
+      return Fail(ErrorCode::kTooLarge, "line {} exceeds 4 KiB; no jobs were submitted", number);
     }
     if (!line.empty()) jobs.push_back(std::string(line) + "\n");
   }
@@ -125,7 +125,8 @@ Result<ExitCode> PutJobLines(TransactionCaller& caller, bool json, const Console
       put.set_data(jobs[i]);
     }
     const Result<v1::TransactResponse> put = caller.Transact(std::move(request));
-    if (!put) return Fail(put.error().code(), "after {} jobs: {}", done, put.error().message());
+    if (!put)
+      return Fail(put.error().code(), "failed after {} jobs: {}", done, put.error().message());
   }
   if (json) PrintJson({{"jobs", std::to_string(jobs.size())}}, console);
   if (!json) console.out << CountText(jobs.size(), "job") << "\n";
@@ -136,7 +137,8 @@ Result<ExitCode> RunQueuePut(const QueueOptions& options, const Console& console
   const std::string name = options.name.value_or("");
   if (options.name && (name.empty() || name[0] == '.' || name.find('/') != std::string::npos)) {
     return Fail(ErrorCode::kInvalidArgument,
-                "the name of a job is not empty, has no slash and does not begin with a dot");
+                "invalid job name '{}': it must not be empty, contain a slash or start with a dot",
+                Printable(name));
   }
   ASSIGN_OR_RETURN(TransactionCaller caller, TransactionCaller::Open(options.path));
   RETURN_IF_ERROR(caller.CheckIsQueue());
@@ -179,42 +181,42 @@ Result<ExitCode> RunQueueLs(const QueueOptions& options, const Console& console)
 }  // namespace
 
 void AddQueueVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& queue = *app.add_subcommand("queue", "Directories whose files are jobs for workers");
+  CLI::App& queue = *app.add_subcommand("queue", "Manage job queues and run workers");
   queue.require_subcommand(1);
   auto options = std::make_shared<QueueOptions>();
   const auto finish = [&chosen, options](CLI::App& verb, auto run) {
-    verb.add_flag("--json", options->json, "Answer in JSON");
+    verb.add_flag("--json", options->json, "Print JSON");
     verb.callback([&chosen, options, run] {
       chosen = [options, run](const Console& console) { return run(*options, console); };
     });
   };
-  CLI::App& create = *queue.add_subcommand("create", "Makes a queue, or changes its settings");
+  CLI::App& create = *queue.add_subcommand("create", "Create a queue or change its settings");
   create.add_option("directory", options->path, "A new or empty directory, or a queue")->required();
   create
       .add_option("--attempts", options->attempts,
-                  "After so many a job is a dead letter (at first 5)")
+                  "Attempts before a job becomes a dead letter (initially 5)")
       ->check(NumberOf("number of attempts"));
-  AddTextOption(create, "--timeout", options->timeout,
-                "A worker may keep a job so long (at first 1h)")
+  AddTextOption(create, "--timeout", options->timeout, "Time limit for each attempt (initially 1h)")
       ->type_name("DURATION");
-  AddTextOption(
-      create, "--delay", options->delay,
-      "A job that has failed waits so long, and twice as long each further time (at first 1s)")
+  AddTextOption(create, "--delay", options->delay,
+                "Delay before a failed job is retried, doubled after each failure (initially 1s)")
       ->type_name("DURATION");
   finish(create, RunQueueCreate);
 
-  CLI::App& put = *queue.add_subcommand("put", "Adds a job, and prints its path");
-  put.add_option("directory", options->path, "A queue")->required();
-  CLI::Option* text = AddTextOption(put, "text", options->text, "The job, or else standard input");
-  CLI::Option* name = AddTextOption(put, "--name", options->name,
-                                    "Its name in place of a number; exit code 9 if a job has it");
-  put.add_flag("--lines", options->lines, "Each line of standard input is a job")
+  CLI::App& put = *queue.add_subcommand("put", "Submit a job and print its path");
+  put.add_option("directory", options->path, "Queue directory")->required();
+  CLI::Option* text =
+      AddTextOption(put, "text", options->text, "Job contents (default: standard input)");
+  CLI::Option* name =
+      AddTextOption(put, "--name", options->name,
+                    "Use this job name instead of a sequence number; exit code 9 if it exists");
+  put.add_flag("--lines", options->lines, "Submit each line of standard input as a job")
       ->excludes(text, name);
   finish(put, RunQueuePut);
 
   AddQueueWorkVerb(queue, chosen);
   AddQueueDeadVerb(queue, chosen);
-  CLI::App& ls = *queue.add_subcommand("ls", "Counts the jobs, and tells the age of the next");
+  CLI::App& ls = *queue.add_subcommand("ls", "Show job counts and the age of the oldest ready job");
   ls.add_option("directory", options->paths, "One or more queues")->required();
   finish(ls, RunQueueLs);
 }

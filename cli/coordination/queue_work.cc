@@ -77,7 +77,8 @@ class QueueWorker {
     if (options_.results) {
       ASSIGN_OR_RETURN(const TransactionCaller results, TransactionCaller::Open(*options_.results));
       if (results.directory() == queue_.directory()) {
-        return {ErrorCode::kInvalidArgument, "results in the queue itself would be jobs again"};
+        return {ErrorCode::kInvalidArgument,
+                "--results must not be the queue itself: each result would become a job"};
       }
       if (::eaccess(options_.results->c_str(), W_OK | X_OK) != 0)
         return Status::FromErrno(errno, Printable(*options_.results));
@@ -131,13 +132,12 @@ class QueueWorker {
       RETURN_IF_ERROR(queue);
       if (queue->ready() > 0 && !queue->is_blocked()) return true;
       if (queue->is_blocked() && options_.until_empty && queue->ready() > kJobsVisibleToWorker) {
-        return Fail(
-            ErrorCode::kAccessDenied,
-            "this user may not take the oldest {} jobs in {}, and later jobs wait behind them",
-            kJobsVisibleToWorker, Printable(options_.path));
+        return Fail(ErrorCode::kAccessDenied,
+                    "no permission to take the oldest {} jobs in {}, which block the later jobs",
+                    kJobsVisibleToWorker, Printable(options_.path));
       }
       if (queue->is_blocked() && !std::exchange(has_reported_blocked_, true)) {
-        console_.err << fmt::format("cairn: leaving {} that this user may not read or remove\n",
+        console_.err << fmt::format("cairn: skipping {} that this user may not read or remove\n",
                                     CountText(queue->ready(), "job"));
       }
       if (options_.until_empty && queue->delayed() == 0) return false;
@@ -161,9 +161,11 @@ class QueueWorker {
         ::openat(owner_.descriptor(), path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
     struct stat opened{};
     if (!input.is_open() || ::fstat(input.get(), &opened) != 0) {
-      return JobAttempt{ExitCode::kFailed, Status::FromErrno(errno, "it cannot be read").message()};
+      return JobAttempt{ExitCode::kFailed,
+                        Status::FromErrno(errno, "cannot read the job file").message()};
     }
-    if (opened.st_ino != job.inode()) return JobAttempt{ExitCode::kLockLost, "it was replaced"};
+    if (opened.st_ino != job.inode())
+      return JobAttempt{ExitCode::kLockLost, "the job file was replaced"};
     ASSIGN_OR_RETURN(const Descriptor output,
                      options_.results ? OpenSpoolFile() : Result<Descriptor>(Descriptor()));
     OutputTail tail;
@@ -192,7 +194,7 @@ class QueueWorker {
       attempt.code = ExitCode::kFailed;
       return attempt;
     } else if (attempt.failure.empty()) {
-      attempt.failure = fmt::format("the command ended with exit code {}", end.exit_code);
+      attempt.failure = fmt::format("the command failed with exit code {}", end.exit_code);
     }
     attempt.is_cut_off = end.cause == CommandEnd::Cause::kUnconfirmed;
     // The next attempt may keep what this one has written.
@@ -209,12 +211,12 @@ class QueueWorker {
     const Result<bool> is_done = Acknowledge(job, output);
     if (is_done == true) return attempt;
     if (!is_done && !IsFaultOfJob(job, is_done.error()) && !CanNeverFit(output)) {
-      return Fail(is_done.error().code(), "job {} cannot be finished: {}", Printable(job.name()),
+      return Fail(is_done.error().code(), "cannot complete job {}: {}", Printable(job.name()),
                   is_done.error().message());
     }
     attempt.code = is_done ? ExitCode::kLockLost : ExitCodeOf(is_done.error());
-    attempt.failure = is_done ? "it was no longer this worker's when the command ended"
-                              : "it cannot be finished: " + is_done.error().message();
+    attempt.failure = is_done ? "the worker no longer held the job when the command exited"
+                              : "cannot complete the job: " + is_done.error().message();
     return attempt;
   }
 
@@ -340,7 +342,7 @@ Result<ExitCode> RunOneWorker(const WorkOptions& options, const Console& console
                              ? !options.once
                              : options.outlasts_outages() && IsTransient(status.code());
     if (!goes_on || worker.is_asked_to_end()) return Fail(status);
-    console.err << fmt::format("cairn: {}; the worker goes on\n", status.message());
+    console.err << fmt::format("cairn: {}; the worker will retry\n", status.message());
     std::this_thread::sleep_for(kWorkerPauseAfterError);
     status = worker.Open();
   }
@@ -360,23 +362,24 @@ Result<ExitCode> RunQueueWork(const WorkOptions& options, const Console& console
 }  // namespace
 
 void AddQueueWorkVerb(CLI::App& queue, Action& chosen) {
-  CLI::App& verb = *queue.add_subcommand("work", "Runs a command for each job, the oldest first");
+  CLI::App& verb = *queue.add_subcommand("work", "Run a command for each job, oldest first");
   verb.footer(
-      "The command has the job on standard input, and CAIRN_JOB, CAIRN_JOB_NAME,\n"
+      "The command receives the job on standard input, and CAIRN_JOB, CAIRN_JOB_NAME,\n"
       "CAIRN_JOB_ATTEMPT and CAIRN_JOB_TOKEN in its environment. If it exits with 0, the job is\n"
-      "removed. Otherwise the job comes again, until it is a dead letter.");
+      "removed. Otherwise the job is retried, and becomes a dead letter after its last attempt.");
   auto options = std::make_shared<WorkOptions>();
-  verb.add_option("directory", options->path, "A queue")->required();
+  verb.add_option("directory", options->path, "Queue directory")->required();
   verb.add_option("command", options->command, "The command and its arguments, after --")
       ->required();
-  AddTextOption(verb, "--results", options->results,
-                "Publish the command's output here, under the job's name, as the job is removed")
+  AddTextOption(
+      verb, "--results", options->results,
+      "Save the command's output here under the job's name, atomically with the job's removal")
       ->type_name("DIRECTORY");
   AddTextOption(verb, "--timeout", options->timeout,
-                "Kill the command after this time, in place of the queue's")
+                "Kill the command after this time (default: the queue's timeout)")
       ->type_name("DURATION");
-  verb.add_flag("--once", options->once, "End after one job, with the command's exit code");
-  verb.add_flag("--until-empty", options->until_empty, "End when no job is ready or delayed");
+  verb.add_flag("--once", options->once, "Exit after one job, with the command's exit code");
+  verb.add_flag("--until-empty", options->until_empty, "Exit when no job is ready or delayed");
   verb.add_flag("--no-sync", options->no_sync, "Remove a job without syncing what it has written");
   verb.add_flag("--sync-mount", options->sync_mount,
                 "Also sync other processes' writes, such as a daemon's")
@@ -384,7 +387,7 @@ void AddQueueWorkVerb(CLI::App& queue, Action& chosen) {
   verb.add_option("-j,--jobs", options->jobs, "Run up to this many jobs at once")
       ->check(CLI::Range(1, kMaxParallelJobs))
       ->excludes("--once");
-  verb.add_flag("--json", options->json, "A line of JSON for each attempt");
+  verb.add_flag("--json", options->json, "Print one line of JSON per attempt");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunQueueWork(*options, console); };
   });

@@ -76,8 +76,7 @@ class FileRegistration {
     console_.out.flush();
     while (!signals.Take(kLockCheckInterval)) {
       if (caller_.IsLocked(path_, file_.token()).value_or(true)) continue;
-      console_.err << fmt::format("cairn: {} was lost, and is registered again\n",
-                                  Printable(shown_));
+      console_.err << fmt::format("cairn: {} was lost; registering it again\n", Printable(shown_));
       return false;
     }
     Withdraw();
@@ -106,7 +105,7 @@ class FileRegistration {
 
 Result<ExitCode> RunRegister(const RegisterOptions& options, const Console& console) {
   if (options.text.ends_with('\0')) {
-    return Fail(ErrorCode::kInvalidArgument, "the text of the file must come before --");
+    return Fail(ErrorCode::kInvalidArgument, "the file contents must come before --");
   }
   while (true) {
     FileRegistration registration(options, console);
@@ -125,18 +124,19 @@ Result<ExitCode> RunRegister(const RegisterOptions& options, const Console& cons
 }  // namespace
 
 void AddRegisterVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("register", "Keeps a file for as long as a command runs");
+  CLI::App& verb =
+      *app.add_subcommand("register", "Create an ephemeral file that exists while a command runs");
   verb.footer(
-      "The command gets the file's path in CAIRN_REGISTRATION, and its exit code is passed on.\n"
-      "Without a command the file stays until a signal comes, and is made again if it is lost.\n"
-      "Exit code 9: another has the name. 11: the file was lost, and the command killed.");
+      "The command receives the path in CAIRN_REGISTRATION, and its exit code is returned.\n"
+      "Without a command, the file exists until a signal arrives, and is recreated if it is lost.\n"
+      "Exit code 9: the name is in use. 11: the file was lost and the command killed.");
   auto options = std::make_shared<RegisterOptions>();
-  verb.add_option("file", options->path, "A file below a mount")->required();
-  verb.add_option("text", options->text, "Its contents, of up to 4 KiB")->required();
+  verb.add_option("file", options->path, "File on a Cairn mount")->required();
+  verb.add_option("text", options->text, "File contents, up to 4 KiB")->required();
   AddTextOption(verb, "command", options->command, "The command and its arguments, after --");
-  verb.add_flag("--sequential", options->sequential, "Add a rising number to the name");
-  verb.add_flag("--no-wait", options->no_wait, "Fail if another has the name");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--sequential", options->sequential, "Append a sequence number to the name");
+  verb.add_flag("--no-wait", options->no_wait, "Fail if another process has registered the name");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunRegister(*options, console); };
   });

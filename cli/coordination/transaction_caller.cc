@@ -31,6 +31,7 @@ Result<TransactionCaller> TransactionCaller::Open(const std::string& directory,
   caller.mount_point_ = mount->mount_point;
   const LocalFile opened{.inode = 0, .mode = S_IFDIR, .mount_source = mount->source};
   ASSIGN_OR_RETURN(caller.mount_, MountCaller::Open(place, opened, near));
+  caller.mount_.set_shown_path(directory);
   return caller;
 }
 
@@ -65,7 +66,8 @@ Result<v1::TransactResponse> TransactionCaller::Transact(v1::TransactRequest req
                         ? response.results_size() == request.steps_size()
                         : std::cmp_less(response.failed_condition(), request.conditions_size());
   if (fits) return response;
-  return Fail(ErrorCode::kOutcomeUnknown, "the reply does not fit the transaction");
+  return Fail(ErrorCode::kOutcomeUnknown,
+              "the outcome is unknown: the reply does not match the transaction");
 }
 
 Result<v1::StepResult> TransactionCaller::Run(const v1::Step& step) {
@@ -104,16 +106,14 @@ Result<v1::QueueStatus> TransactionCaller::FetchQueue(uint32_t wait_ms) const {
   v1::QueueStatus queue;
   const Status called = mount_.Call(v1::FILES_GET_QUEUE, request, queue);
   if (called.ok()) return queue;
-  return Fail(called.code(), "{}: {}", Printable(directory_.string()), called.message());
+  return Fail(PrefixWithPath(mount_.shown_path(), called));
 }
 
 Status TransactionCaller::CheckIsQueue() const {
   v1::GetQueueRequest request;
   request.set_only_settings(true);
   v1::QueueStatus queue;
-  const Status called = mount_.Call(v1::FILES_GET_QUEUE, request, queue);
-  if (called.ok()) return OkStatus();
-  return Status::Error(called.code(), "{}: {}", Printable(directory_.string()), called.message());
+  return PrefixWithPath(mount_.shown_path(), mount_.Call(v1::FILES_GET_QUEUE, request, queue));
 }
 
 Status TransactionCaller::SyncSourcesOf(const v1::TransactRequest& request) const {

@@ -20,7 +20,7 @@ struct TypedPath {
 Status ResolveTypedPath(TypedPath& typed) {
   const std::string& text = *typed.field;
   if (text.empty() || text.find('\0') != std::string::npos) {
-    return {ErrorCode::kInvalidArgument, "a path is empty, or has a NUL byte"};
+    return {ErrorCode::kInvalidArgument, "a path is empty or contains a NUL byte"};
   }
   std::error_code error;
   std::filesystem::path path = std::filesystem::absolute(text, error);
@@ -69,7 +69,7 @@ Result<std::filesystem::path> MovePathsBelowOneDirectory(v1::TransactRequest& re
     paths.push_back({step.mutable_path(), step.is_sequential()});
     if (!step.source().empty()) paths.push_back({step.mutable_source()});
   }
-  if (paths.empty()) return Fail(ErrorCode::kInvalidArgument, "the transaction names no path");
+  if (paths.empty()) return Fail(ErrorCode::kInvalidArgument, "the transaction contains no path");
   return MoveBelowOneDirectory(std::move(paths));
 }
 

@@ -43,20 +43,20 @@ std::string JsonOfUtf16(std::string_view text) {
 Result<nlohmann::json> ParseStrictJson(std::string_view text) {
   using Event = nlohmann::json::parse_event_t;
   if (text.find('\0') != std::string_view::npos) {
-    return Fail(ErrorCode::kInvalidArgument, "it is no valid JSON: it has NUL bytes");
+    return Fail(ErrorCode::kInvalidArgument, "invalid JSON: the input contains NUL bytes");
   }
   std::vector<std::set<std::string>> keys;
   size_t values = 0;
   const auto check = [&](int depth, Event event, const nlohmann::json& parsed) {
-    if (depth > 3) throw std::invalid_argument("it is nested too deeply");
+    if (depth > 3) throw std::invalid_argument("the JSON is nested too deeply");
     if (++values > 64 * kMostTransactionParts) {
-      throw std::invalid_argument("a transaction has at most 128 steps and as many conditions");
+      throw std::invalid_argument("a transaction can have at most 128 steps and 128 conditions");
     }
     if (event == Event::object_start) keys.emplace_back();
     if (event == Event::object_end) keys.pop_back();
     if (event == Event::key && !keys.back().insert(parsed.get<std::string>()).second) {
       throw std::invalid_argument("the key " + QuotedValue(parsed.get<std::string>()) +
-                                  " comes twice");
+                                  " is duplicated");
     }
     return true;
   };
@@ -64,7 +64,7 @@ Result<nlohmann::json> ParseStrictJson(std::string_view text) {
     return nlohmann::json::parse(text, check);
   } catch (const nlohmann::json::exception& error) {
     const std::string_view cause = error.what();
-    return Fail(ErrorCode::kInvalidArgument, "it is no valid JSON: {}",
+    return Fail(ErrorCode::kInvalidArgument, "invalid JSON: {}",
                 Printable(cause.substr(cause.find(' ') + 1), /*max_bytes=*/300));
   } catch (const std::invalid_argument& error) {
     return Fail(ErrorCode::kInvalidArgument, "{}", error.what());
@@ -95,7 +95,7 @@ class JsonFields {
   Status CheckAllAreTaken() const {
     if (object_.empty()) return OkStatus();
     return {ErrorCode::kInvalidArgument,
-            "the key " + QuotedValue(object_.begin().key()) + " does not belong here"};
+            "the key " + QuotedValue(object_.begin().key()) + " is not allowed here"};
   }
 
  private:
@@ -128,7 +128,7 @@ Status ReadPutFields(JsonFields& fields, v1::Step& step) {
   } else if (fields.Has("data_base64")) {
     ASSIGN_OR_RETURN(const std::string encoded, fields.TakeText("data_base64"));
     if (!absl::Base64Unescape(encoded, step.mutable_data())) {
-      return {ErrorCode::kInvalidArgument, "\"data_base64\" is not in base64"};
+      return {ErrorCode::kInvalidArgument, "\"data_base64\" is not valid base64"};
     }
   } else {
     ASSIGN_OR_RETURN(*step.mutable_data(), fields.TakeText("data"));
@@ -195,7 +195,7 @@ Status ReadParts(JsonFields& document, const std::string& part,
 
 Result<v1::TransactRequest> ParseTransaction(std::string_view text) {
   if (text.size() > kLongestTransactionText) {
-    return Fail(ErrorCode::kInvalidArgument, "it is longer than {} MiB",
+    return Fail(ErrorCode::kInvalidArgument, "the input is longer than {} MiB",
                 kLongestTransactionText >> 20);
   }
   const bool is_wide = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
@@ -205,7 +205,7 @@ Result<v1::TransactRequest> ParseTransaction(std::string_view text) {
   ASSIGN_OR_RETURN(nlohmann::json parsed,
                    is_wide ? ParseStrictJson(JsonOfUtf16(text)) : ParseStrictJson(text));
   if (!parsed.is_object()) {
-    return Fail(ErrorCode::kInvalidArgument, R"(it is no object with "conditions" and "steps")");
+    return Fail(ErrorCode::kInvalidArgument, R"(expected an object with "conditions" and "steps")");
   }
   JsonFields document(std::move(parsed));
   v1::TransactRequest request;
@@ -219,21 +219,22 @@ Result<uint32_t> ParseFileMode(std::string_view text) {
   uint32_t mode = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), mode, 8);
   if (error == std::errc() && end == text.data() + text.size() && mode <= 07777) return mode;
-  return Fail(ErrorCode::kInvalidArgument, "{} is no octal mode such as 644", QuotedValue(text));
+  return Fail(ErrorCode::kInvalidArgument, "invalid mode {} (expected an octal mode such as 644)",
+              QuotedValue(text));
 }
 
 Result<uint64_t> ParseLockToken(std::string_view text) {
   uint64_t token = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), token);
   if (error == std::errc() && end == text.data() + text.size()) return token;
-  return Fail(ErrorCode::kInvalidArgument, "{} is no token of a lock", QuotedValue(text));
+  return Fail(ErrorCode::kInvalidArgument, "invalid lock token {}", QuotedValue(text));
 }
 
 Result<uint32_t> ParseStepSeconds(std::string_view text, uint32_t least, BareNumber bare) {
   ASSIGN_OR_RETURN(const std::chrono::seconds time, ParseDuration(text, bare));
   if (time.count() >= least && time.count() <= UINT32_MAX)
     return static_cast<uint32_t>(time.count());
-  return Fail(ErrorCode::kInvalidArgument, "{} is too {} a time", QuotedValue(text),
+  return Fail(ErrorCode::kInvalidArgument, "duration {} is too {}", QuotedValue(text),
               time.count() < least ? "short" : "long");
 }
 

@@ -25,16 +25,16 @@ struct TxnFlag {
 };
 
 constexpr std::array<TxnFlag, 11> kTxnFlags = {{
-    {"--if-exists", "PATH", "Only if it exists", true, v1::Condition::EXISTS},
-    {"--if-absent", "PATH", "Only if it does not exist", true, v1::Condition::ABSENT},
-    {"--if-tag", "PATH TAG", "Only if it has this tag", true, v1::Condition::TAG},
-    {"--if-locked", "PATH TOKEN", "Only if this lock is still held", true, v1::Condition::LOCKED},
-    {"--put", "PATH TEXT", "Make or replace a file of up to 4 KiB", false, v1::Step::PUT},
-    {"--mkdir", "PATH", "Make a directory", false, v1::Step::MKDIR},
-    {"--symlink", "TARGET PATH", "Make or replace a symbolic link", false, v1::Step::SYMLINK},
-    {"--link", "FROM TO", "Make a hard link", false, v1::Step::LINK},
+    {"--if-exists", "PATH", "Require that the path exists", true, v1::Condition::EXISTS},
+    {"--if-absent", "PATH", "Require that the path does not exist", true, v1::Condition::ABSENT},
+    {"--if-tag", "PATH TAG", "Require that the path has this tag", true, v1::Condition::TAG},
+    {"--if-locked", "PATH TOKEN", "Require that the lock is held", true, v1::Condition::LOCKED},
+    {"--put", "PATH TEXT", "Create or replace a file of up to 4 KiB", false, v1::Step::PUT},
+    {"--mkdir", "PATH", "Create a directory", false, v1::Step::MKDIR},
+    {"--symlink", "TARGET PATH", "Create or replace a symbolic link", false, v1::Step::SYMLINK},
+    {"--link", "FROM TO", "Create a hard link", false, v1::Step::LINK},
     {"--rename", "FROM TO", "Move a file or a directory", false, v1::Step::RENAME},
-    {"--exchange", "PATH PATH", "Let two names change places", false, v1::Step::EXCHANGE},
+    {"--exchange", "PATH PATH", "Swap two paths", false, v1::Step::EXCHANGE},
     {"--remove", "PATH", "Remove a file or an empty directory", false, v1::Step::REMOVE},
 }};
 
@@ -103,13 +103,14 @@ Result<v1::TransactRequest> PlanTxn(const TxnOptions& options) {
   v1::TransactRequest request;
   if (options.file) {
     if (!options.parts.empty()) {
-      return Fail(ErrorCode::kInvalidArgument, "--file excludes {}", options.parts[0].flag->name);
+      return Fail(ErrorCode::kInvalidArgument, "--file cannot be combined with {}",
+                  options.parts[0].flag->name);
     }
     ASSIGN_OR_RETURN(request, LoadTransaction(*options.file));
   }
   for (const TxnPart& part : options.parts) RETURN_IF_ERROR(AddTxnPart(part, request));
   if (request.conditions_size() + request.steps_size() > 0) return request;
-  return Fail(ErrorCode::kInvalidArgument, "the transaction has no condition and no step");
+  return Fail(ErrorCode::kInvalidArgument, "the transaction has no conditions or steps");
 }
 
 void PrintTxnResults(const v1::TransactRequest& typed, const v1::TransactResponse& response,
@@ -143,10 +144,10 @@ Result<ExitCode> RunTxnVerb(const TxnOptions& options, const Console& console) {
 }  // namespace
 
 void AddTxnVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("txn", "Changes several files at once, or none of them");
+  CLI::App& verb = *app.add_subcommand("txn", "Apply several changes atomically");
   verb.footer(
-      "If all conditions hold, the steps run in the order given. There may be 128 of each.\n"
-      "Exit code 9: a condition has failed. 10: the outcome is unknown.");
+      "If all conditions hold, the steps run in the order given. The limit is 128 of each.\n"
+      "Exit code 9: a condition failed. 10: the outcome is unknown.");
   auto options = std::make_shared<TxnOptions>();
   for (const TxnFlag& flag : kTxnFlags) {
     verb.add_option(flag.name)
@@ -156,12 +157,12 @@ void AddTxnVerb(CLI::App& app, Action& chosen) {
         ->take_all();
   }
   AddTextOption(verb, "-C,--directory", options->directory,
-                "Paths begin here, and can neither leave it nor follow symbolic links")
+                "Resolve paths inside this directory, without following symbolic links")
       ->type_name("DIRECTORY");
-  AddTextOption(verb, "--file", options->file, "Read it as JSON; '-' is standard input");
-  verb.add_flag("--no-sync", options->no_sync,
-                "Do not bring what is moved or linked to disk first");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  AddTextOption(verb, "--file", options->file,
+                "Read the transaction from a JSON file ('-' for standard input)");
+  verb.add_flag("--no-sync", options->no_sync, "Do not sync files before moving or linking them");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, &verb, options] {
     options->parts = ListTxnParts(verb);
     chosen = [options](const Console& console) { return RunTxnVerb(*options, console); };

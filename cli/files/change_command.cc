@@ -97,11 +97,10 @@ Status RunForChange(const std::string& command, const v1::Change& change) {
   if (error != 0) return Status::FromErrno(error, "/bin/sh");
   int status = 0;
   while (::waitpid(child, &status, 0) < 0) {
-    if (errno != EINTR) return Status::FromErrno(errno, "the command");
+    if (errno != EINTR) return Status::FromErrno(errno, "cannot wait for the command");
   }
   if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return OkStatus();
-  return Status::Error(ErrorCode::kIoError,
-                       "the command has ended with {} {} at revision {}, for {}",
+  return Status::Error(ErrorCode::kIoError, "the command failed with {} {} at revision {}, for {}",
                        WIFEXITED(status) ? "exit code" : "signal",
                        WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
                        change.revision(), QuotedPath(change.path()));

@@ -58,7 +58,8 @@ Result<v1::ChangeKind> ParseChangeKind(std::string_view name) {
     if (ChangeKindName(kind) == name) return kind;
     all += (all.empty() ? "" : ", ") + ChangeKindName(kind);
   }
-  return Fail(ErrorCode::kInvalidArgument, "'{}' is no kind of change: {}", Printable(name), all);
+  return Fail(ErrorCode::kInvalidArgument, "invalid change kind '{}' (valid kinds: {})",
+              Printable(name), all);
 }
 
 std::string ChangeLine(const v1::Change& change) {

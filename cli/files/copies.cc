@@ -30,7 +30,7 @@ std::string CopiesSummary(const CopiesOptions& options, const ShortFileList& lis
       list.files() == 0
           ? "no file"
           : fmt::format("{} of {}", CountText(list.files(), "file"), FormatBytes(list.bytes()));
-  return fmt::format("{} prescribes {}; {} {}\n", top, CopiesText(prescribed), found,
+  return fmt::format("{} is set to {}; {} {}\n", top, CopiesText(prescribed), found,
                      options.only.empty() ? "with fewer" : "for --only " + options.only);
 }
 
@@ -63,7 +63,7 @@ Result<ExitCode> RunCopies(CopiesOptions options, const Console& console) {
   RETURN_IF_ERROR(search);
   if (!json) console.out << CopiesSummary(options, list, prescribed);
   if (complete) return ExitCode::kOk;
-  console.err << "cairn: left out, because they are nested too deeply: "
+  console.err << "cairn: skipped because they are nested too deeply: "
               << CountText(search->skipped_directories(), "directory", "directories") << "\n";
   return ExitCode::kPartial;
 }
@@ -71,18 +71,18 @@ Result<ExitCode> RunCopies(CopiesOptions options, const Console& console) {
 }  // namespace
 
 void AddCopiesVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb =
-      *app.add_subcommand("copies", "Files with fewer copies than a directory prescribes");
+  CLI::App& verb = *app.add_subcommand("copies", "List under-replicated files");
   verb.footer(
-      "COPIES is the fewest that serve of any chunk, and LAYOUT what the file was made with.\n"
-      "Empty and small files have no chunks, and are never listed.");
+      "Lists files with fewer copies than the directory's layout specifies. COPIES is the lowest\n"
+      "number of available copies of any chunk. LAYOUT is the number the file was created with.\n"
+      "Empty and small files have no chunks and are never listed.");
   auto options = std::make_shared<CopiesOptions>();
   verb.add_option("directory", options->path,
-                  "A directory below a mount; without it the whole file system");
+                  "Directory on a Cairn mount (default: the whole file system)");
   AddClusterOptions(verb, options->cluster);
   verb.add_option("--only", options->only,
-                  "Instead the files with no copy, with a last copy or none, with any copy "
-                  "missing, or made with fewer copies")
+                  "List only files with no available copy (unreadable), at most one (last-copy), "
+                  "any copy missing (missing), or created with fewer copies (layout)")
       ->check(CLI::IsMember({"unreadable", "last-copy", "missing", "layout"}))
       ->type_name("KIND");
   verb.callback([&chosen, options] {

@@ -44,14 +44,14 @@ Result<std::optional<FeedCursor>> ParseCursor(std::string_view text) {
   std::istringstream words(WithoutEncoding(text));
   std::string word;
   if (!(words >> word)) return std::nullopt;
-  if (word != "cairn-cursor") return Fail(ErrorCode::kCorruption, "it is no cursor");
+  if (word != "cairn-cursor") return Fail(ErrorCode::kCorruption, "not a cursor file");
   if (words >> word && word != "1") {
-    return Fail(ErrorCode::kCorruption, "it is damaged, or of a later release");
+    return Fail(ErrorCode::kCorruption, "the cursor is corrupt or was written by a later release");
   }
   FeedCursor cursor;
   words >> cursor.cluster_id >> cursor.directory >> cursor.revision >> word;
   if (words.fail() || word != CursorChecksum(cursor) || words >> word) {
-    return Fail(ErrorCode::kCorruption, "it is damaged");
+    return Fail(ErrorCode::kCorruption, "the cursor is corrupt");
   }
   return cursor;
 }
@@ -63,13 +63,14 @@ Result<std::optional<FeedCursor>> LoadCursor(const std::string& path) {
     return Fail(Status::FromErrno(errno, path));
   }
   if (!S_ISREG(attributes.st_mode) || attributes.st_size > kMostCursorBytes) {
-    return Fail(ErrorCode::kCorruption, "{} is no cursor", path);
+    return Fail(ErrorCode::kCorruption, "{} is not a cursor file", path);
   }
   ASSIGN_OR_RETURN(const std::string text, LoadFile(PosixFiles(), path));
   Result<std::optional<FeedCursor>> cursor = ParseCursor(text);
   if (cursor) return cursor;
-  return Fail(ErrorCode::kCorruption, "{}: {}. Without that file, the watch begins anew from now",
-              path, cursor.error().message());
+  return Fail(ErrorCode::kCorruption,
+              "{}: {}. Use a new cursor file to watch from the current revision", path,
+              cursor.error().message());
 }
 
 Status SaveCursor(const std::string& path, const FeedCursor& cursor) {

@@ -41,15 +41,16 @@ void PrintSpace(const v1::GetStatusResponse& status, const Console& console) {
     const std::string held = snapshots.has_disk_bytes()
                                  ? fmt::format("Of CHUNKS, {} are held only by snapshots",
                                                FormatBytes(snapshots.disk_bytes()))
-                                 : "The space is not measured yet";
+                                 : "Snapshot space is not measured yet";
     console.out << fmt::format("The cluster has {}. {}: see 'cairn snapshot ls --all'.\n",
                                CountText(snapshots.count(), "snapshot"), held);
   }
   if (!status.has_trash()) return;
   const v1::TrashSums& trash = status.trash();
-  console.out << fmt::format("The trash has {} with {}. Of CHUNKS, {} go when room is needed.\n",
-                             CountText(trash.entries(), "entry", "entries"),
-                             FormatBytes(trash.bytes()), FormatBytes(trash.disk_bytes()));
+  console.out << fmt::format(
+      "The trash has {} with {}. Of CHUNKS, {} can be purged when space runs low.\n",
+      CountText(trash.entries(), "entry", "entries"), FormatBytes(trash.bytes()),
+      FormatBytes(trash.disk_bytes()));
 }
 
 Json SpaceFields(const SpaceSum& space) {
@@ -80,7 +81,8 @@ Json SpaceJson(const v1::GetStatusResponse& status) {
 Result<ExitCode> ShowSpace(const ClusterOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const Fleet fleet, FetchFleet(options));
   if (!fleet.led) {
-    return Fail(ErrorCode::kUnavailable, "no metaserver leads, and only a leader knows the disks");
+    return Fail(ErrorCode::kUnavailable,
+                "disk usage is unavailable because the cluster has no leader: run 'cairn status'");
   }
   if (options.json) {
     PrintJson(SpaceJson(fleet.status), console);
@@ -93,10 +95,10 @@ Result<ExitCode> ShowSpace(const ClusterOptions& options, const Console& console
 }  // namespace
 
 void AddDfVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("df", "Size, use and free room of all disks");
+  CLI::App& verb = *app.add_subcommand("df", "Show total, used and free space of all disks");
   verb.footer(
-      "CHUNKS counts every copy. OTHER is all else that takes room on the disk's file system.\n"
-      "df(1) on a mount tells how many more bytes of files fit, and counts the trash as free.");
+      "CHUNKS counts every copy. OTHER is all other data on the disk's file system.\n"
+      "df(1) on a mount reports the space available for file data, and counts the trash as free.");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
   AddHumanReadableFlag(verb);

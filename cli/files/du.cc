@@ -137,7 +137,7 @@ Result<TreeSizes> FetchSizes(DuOptions options, const LocalFile& top, const Cons
   Result<TreeSizes> kept = FetchKeptSizes(options, top);
   if (kept || options.allocated || !OpenCluster(options.cluster)) return kept;
   if (kept.error().code() == ErrorCode::kNotSupported) {
-    console.err << fmt::format("cairn: {}, so the tree is walked\n", kept.error().message());
+    console.err << fmt::format("cairn: {}; scanning the tree instead\n", kept.error().message());
   }
   return FetchTreeSizes(options, top.inode, console);
 }
@@ -168,23 +168,23 @@ Result<ExitCode> RunDu(DuOptions options, const Console& console) {
 }  // namespace
 
 void AddDuVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("du", "Bytes and files below a directory");
+  CLI::App& verb = *app.add_subcommand("du", "Show disk usage and file counts of a directory");
   verb.footer(
-      "SIZE adds up the sizes of regular files, with their holes and without their copies.\n"
-      "ALLOCATED is what one copy takes. A file with several names counts once, at one of them.");
+      "SIZE is the apparent size of regular files, including holes and excluding replication.\n"
+      "ALLOCATED is the space used by one copy. A file with several hard links is counted once.");
   auto options = std::make_shared<DuOptions>();
-  verb.add_option("directory", options->path, "A directory below a mount")->capture_default_str();
+  verb.add_option("directory", options->path, "Directory on a Cairn mount")->capture_default_str();
   verb.add_option("more", options->more_paths, "Additional paths");
   AddClusterOptions(verb, options->cluster);
-  verb.add_flag("-s,--summarize", options->summarize, "Only the total");
-  CLI::Option* walk = verb.add_flag("--walk", options->walk,
-                                    "Walk the tree, and count each file that has any name in it");
-  verb.add_flag("--allocated", options->allocated, "Allocated bytes instead of sizes")
+  verb.add_flag("-s,--summarize", options->summarize, "Show only the total");
+  CLI::Option* walk = verb.add_flag(
+      "--walk", options->walk, "Scan the tree and count every file that has a hard link in it");
+  verb.add_flag("--allocated", options->allocated, "Show allocated space instead of apparent sizes")
       ->excludes(walk);
-  CLI::Option* users =
-      verb.add_flag("--users", options->users, "What each user has in the whole cluster");
+  CLI::Option* users = verb.add_flag("--users", options->users, "Show cluster-wide usage by user");
   users->excludes(walk);
-  verb.add_flag("--groups", options->groups, "The same for groups")->excludes(walk, users);
+  verb.add_flag("--groups", options->groups, "Show cluster-wide usage by group")
+      ->excludes(walk, users);
   AddHumanReadableFlag(verb);
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunDu(*options, console); };

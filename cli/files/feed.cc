@@ -35,7 +35,7 @@ Result<ExitCode> RunFeed(const FeedOptions& options, const Console& console) {
     PrintJsonOf(feed, console);
     return ExitCode::kOk;
   }
-  console.out << fmt::format("the feed has the changes after revision {}, up to {}: {} of {}\n",
+  console.out << fmt::format("the feed retains changes after revision {}, up to {}: {} of {}\n",
                              feed.floor(), feed.newest(), FormatBytes(feed.bytes()),
                              FormatBytes(feed.limit_bytes()));
   return ExitCode::kOk;
@@ -44,10 +44,12 @@ Result<ExitCode> RunFeed(const FeedOptions& options, const Console& console) {
 }  // namespace
 
 void AddFeedVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("feed", "Shows or sets how much 'cairn watch' can replay");
+  CLI::App& verb =
+      *app.add_subcommand("feed", "Show or set how much history 'cairn watch' can replay");
   auto options = std::make_shared<FeedOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("--keep", options->keep, "From 1M to 64G, on each metaserver; or default");
+  verb.add_option("--keep", options->keep,
+                  "History to retain on each metaserver: 1M to 64G, or 'default'");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunFeed(*options, console); };
   });

@@ -28,7 +28,7 @@ Result<std::vector<ListedFreeze>> FetchFrozenTrees(const std::string& path, cons
 }
 
 std::string PlaceOfFreeze(const ListedFreeze& tree) {
-  return tree.path().empty() ? "(a directory that you cannot reach)" : tree.path();
+  return tree.path().empty() ? "(a directory that you cannot access)" : tree.path();
 }
 
 }  // namespace
@@ -55,7 +55,7 @@ void PrintContainingFrozenTrees(const std::string& path, const LocalFile& file,
   const auto trees = FetchFrozenTrees(path, file, /*only_containing=*/true);
   if (!trees) return;
   for (const ListedFreeze& tree : *trees) {
-    console.out << fmt::format("frozen by user {} with the tree {}\n",
+    console.out << fmt::format("frozen by user {} as part of {}\n",
                                OwnerName(tree.uid(), /*is_user=*/true), PlaceOfFreeze(tree));
   }
 }

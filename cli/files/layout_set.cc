@@ -42,7 +42,8 @@ Result<uint32_t> ParseChunkSize(const std::string& text) {
   if (power_of_two && bytes >= kMinChunkSize && bytes <= kMaxChunkSize) {
     return static_cast<uint32_t>(bytes);
   }
-  return Fail(ErrorCode::kInvalidArgument, "--chunk-size {}: a power of two from {}M to {}M", text,
+  return Fail(ErrorCode::kInvalidArgument,
+              "invalid --chunk-size {}: must be a power of two from {}M to {}M", text,
               kMinChunkSize >> 20, kMaxChunkSize >> 20);
 }
 
@@ -57,22 +58,22 @@ Result<v1::SetLayoutRequest> MakeRequest(const LayoutSetOptions& options) {
   const bool sets_something = options.copies != 0 || !options.chunk_size.empty();
   if (sets_something != options.inherit) return request;
   return Fail(ErrorCode::kInvalidArgument,
-              "say --copies or --chunk-size or both, or --inherit alone");
+              "specify --copies, --chunk-size or both, or --inherit alone");
 }
 
 std::string Told(const LayoutSetOptions& options) {
-  if (options.inherit) return options.path + ": new files get what the cluster gives";
+  if (options.inherit) return options.path + ": new files get the cluster default";
   std::string what;
   if (options.copies != 0) what = CopiesText(options.copies);
   if (!options.chunk_size.empty()) {
     what += fmt::format("{}chunks of {}", what.empty() ? "" : ", ", options.chunk_size);
   }
-  return fmt::format("{}: new files get {}; existing ones keep what they have", options.path, what);
+  return fmt::format("{}: new files get {}; existing files are unchanged", options.path, what);
 }
 
 std::string ToldOfSubdirectories(const SubdirectoryLayouts& below) {
   if (below.set > 0) {
-    return fmt::format("the same holds for {}\n",
+    return fmt::format("also applied to {}\n",
                        CountText(below.set, "subdirectory", "subdirectories"));
   }
   if (below.differing == 0) return "";
@@ -142,10 +143,11 @@ Result<SubdirectoryLayouts> SetSubdirectories(AdminClient& client,
       VisitSubdirectories(options.path, Deadline::After(std::chrono::years(10)), set);
   progress.Clear();
   if (!skipped.has_value()) {
-    return Fail(skipped.error().code(), "{}; not all subdirectories are set, so run it again",
+    return Fail(skipped.error().code(),
+                "{}; some subdirectories were not updated: run the command again",
                 skipped.error().message());
   }
-  for (const std::string& cause : *skipped) console.err << "cairn: passed over " << cause << "\n";
+  for (const std::string& cause : *skipped) console.err << "cairn: skipped " << cause << "\n";
   below.all_seen = skipped->empty();
   return below;
 }
@@ -185,17 +187,16 @@ Result<ExitCode> SetLayout(LayoutSetOptions options, const Console& console) {
 }  // namespace
 
 void AddLayoutSetVerb(CLI::App& layout, Action& chosen) {
-  CLI::App& verb = *layout.add_subcommand(
-      "set", "What new files and new subdirectories of a directory get from now on");
+  CLI::App& verb = *layout.add_subcommand("set", "Set the layout for new files and subdirectories");
   auto options = std::make_shared<LayoutSetOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("directory", options->path, "A local path below a mount")->required();
+  verb.add_option("directory", options->path, "Path on a Cairn mount")->required();
   verb.add_option("more", options->more_paths, "Additional paths");
-  verb.add_option("--copies", options->copies, "Copies of each chunk")
+  verb.add_option("--copies", options->copies, "Number of copies of each chunk")
       ->check(NumberOf("number of copies; give 1 or more"));
-  verb.add_option("--chunk-size", options->chunk_size, "1M, 2M, 4M ... 64M");
-  verb.add_flag("--inherit", options->inherit, "Back to what the cluster gives");
-  verb.add_flag("-R,--recursive", options->recursive, "Also for all directories below it");
+  verb.add_option("--chunk-size", options->chunk_size, "Chunk size: a power of two from 1M to 64M");
+  verb.add_flag("--inherit", options->inherit, "Reset to the cluster default");
+  verb.add_flag("-R,--recursive", options->recursive, "Also apply to all existing subdirectories");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) {
       return RunOnEachPath(options->path, options->more_paths, options->cluster.json, console,

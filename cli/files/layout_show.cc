@@ -21,19 +21,18 @@ Result<ExitCode> ShowLayout(const LayoutShowOptions& options, const Console& con
     return ExitCode::kOk;
   }
   console.out << fmt::format("{}: new files get {}, chunks of {} (pool {}, {})\n",
-                             WithoutControls(options.path),
-                             CopiesText(where.copies()), FormatBytes(where.layout().chunk_size()),
-                             where.layout().pool(),
-                             where.has_policy() ? "set for it" : "what the cluster gives");
+                             WithoutControls(options.path), CopiesText(where.copies()),
+                             FormatBytes(where.layout().chunk_size()), where.layout().pool(),
+                             where.has_policy() ? "set on this directory" : "cluster default");
   return ExitCode::kOk;
 }
 }  // namespace
 
 void AddLayoutShowVerb(CLI::App& layout, Action& chosen) {
-  CLI::App& verb = *layout.add_subcommand("show", "What new files of a directory get");
+  CLI::App& verb = *layout.add_subcommand("show", "Show the layout for new files in a directory");
   auto options = std::make_shared<LayoutShowOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("directory", options->path, "A local path below a mount")->capture_default_str();
+  verb.add_option("directory", options->path, "Path on a Cairn mount")->capture_default_str();
   verb.add_option("more", options->more_paths, "Additional paths");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) {

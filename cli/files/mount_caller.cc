@@ -8,9 +8,11 @@
 
 #include <cerrno>
 #include <filesystem>
+#include <system_error>
 
 #include "cairn/v1/files.pb.h"
 #include "cli/connection/admin_client.h"
+#include "cli/files/change_text.h"
 #include "common/mount_request.h"
 #include "common/printable.h"
 
@@ -21,7 +23,8 @@ constexpr size_t kMostMountReplyBytes = 16u << 20;
 
 Status OlderRelease(std::string_view what) {
   return Status::Error(ErrorCode::kUnimplemented,
-                       "{} is of an older release, which lacks this call", what);
+                       "{} runs an older release that does not support this operation: upgrade it",
+                       what);
 }
 
 Descriptor OpenReadableAtOrAbove(const std::string& start, dev_t device) {
@@ -35,7 +38,34 @@ Descriptor OpenReadableAtOrAbove(const std::string& start, dev_t device) {
   return {};
 }
 
+bool MentionsInodeNumber(std::string_view message) {
+  for (size_t i = 0; i < message.size(); ++i) {
+    if (message[i] < '0' || message[i] > '9') continue;
+    const std::string_view before = message.substr(0, i);
+    if (before.ends_with("inode ") || before.ends_with("directory ")) return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+Status PrefixWithPath(const std::string& path, const Status& status) {
+  const std::string prefix = QuotedPath(path) + ": ";
+  if (status.ok() || status.message().starts_with(prefix)) return status;
+  return {status.code(), prefix + status.message()};
+}
+
+Status ExplainLeaderError(v1::Method method, const std::string& path, const Status& error) {
+  const std::string& cause = error.message();
+  // These concern paths below the directory, which the caller or the failed step names.
+  const bool has_own_path = method == v1::FILES_CLONE || method == v1::FILES_RESTORE_TRASH ||
+                            cause.starts_with("step ") || cause.starts_with("condition ");
+  if (has_own_path || !MentionsInodeNumber(cause)) return error;
+  if (!cause.starts_with("inode ")) return PrefixWithPath(path, error);
+  // Such a message may leave the cause to its code.
+  return Status::Error(error.code(), "{}: {} ({})", QuotedPath(path),
+                       std::generic_category().message(ErrnoFromCode(error.code())), cause);
+}
 
 Result<MountCaller> MountCaller::Open(const std::string& path, const LocalFile& file,
                                       const std::string& near) {
@@ -86,7 +116,9 @@ Result<MountCaller> MountCaller::OpenDirectory(const std::string& path, const st
   if (error) return Fail(Status::FromErrno(error.value(), Printable(path)));
   ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(place));
   RETURN_IF_ERROR(CheckDirectory(Printable(path), directory));
-  return Open(place, directory, near);
+  ASSIGN_OR_RETURN(MountCaller caller, Open(place, directory, near));
+  caller.set_shown_path(path);
+  return caller;
 }
 
 Result<MountCaller> MountCaller::OpenBelow(const std::string& path) const {
@@ -100,7 +132,7 @@ Result<MountCaller> MountCaller::OpenBelow(const std::string& path) const {
 
 Result<std::string> MountCaller::Exchange(uint32_t method, std::string_view request) const {
   if (request.size() > kLongestCallBytes) {
-    return Fail(ErrorCode::kTooLarge, "the request has {} bytes, and a mount takes at most {}",
+    return Fail(ErrorCode::kTooLarge, "the request is too large: {} bytes, and the limit is {}",
                 request.size(), kLongestCallBytes);
   }
   MountCall call;
@@ -113,7 +145,8 @@ Result<std::string> MountCaller::Exchange(uint32_t method, std::string_view requ
       if (::ioctl((carrier_.is_open() ? carrier_ : directory_).get(), kCallRequest, &call) == 0)
         return OkStatus();
     } while (waits && errno == EINTR);
-    return errno == ENOTTY ? OlderRelease("the mount") : Status::FromErrno(errno, "the mount");
+    return errno == ENOTTY ? OlderRelease("the mount")
+                           : Status::FromErrno(errno, "request to the mount failed");
   };
   do {
     call.method = method;
@@ -140,17 +173,18 @@ Result<std::string> MountCaller::Exchange(uint32_t method, std::string_view requ
     RETURN_IF_ERROR(send());
   }
   const auto code = static_cast<ErrorCode>(call.code);
-  if (code == ErrorCode::kUnimplemented) return Fail(OlderRelease("the leading metaserver"));
+  if (code == ErrorCode::kUnimplemented) return Fail(OlderRelease("the metaserver leader"));
   if (code != ErrorCode::kOk) return Fail(Status(code, reply));
   return reply;
 }
 
 Status MountCaller::Call(v1::Method method, const google::protobuf::MessageLite& request,
                          google::protobuf::MessageLite& response) const {
-  ASSIGN_OR_RETURN(const std::string reply,
-                   Exchange(static_cast<uint32_t>(method), request.SerializeAsString()));
-  if (response.ParseFromString(reply)) return OkStatus();
-  return {ErrorCode::kCorruption, "the mount's reply does not parse"};
+  const Result<std::string> reply =
+      Exchange(static_cast<uint32_t>(method), request.SerializeAsString());
+  if (!reply) return ExplainLeaderError(method, path_, reply.error());
+  if (response.ParseFromString(*reply)) return OkStatus();
+  return {ErrorCode::kCorruption, "cannot parse the mount's reply"};
 }
 
 Status MountCaller::Change(v1::Method method, const google::protobuf::MessageLite& request,

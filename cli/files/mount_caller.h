@@ -38,6 +38,9 @@ class MountCaller {
   Status AllowChanges(const std::string& shown) const;
 
   int descriptor() const { return directory_.get(); }
+  // The path that errors name, which should be the one that the user gave.
+  const std::string& shown_path() const { return path_; }
+  void set_shown_path(const std::string& path) { path_ = path; }
 
  private:
   Status OpenUnreadable(const std::string& directory, const std::string& near);
@@ -49,6 +52,11 @@ class MountCaller {
   std::string name_;
   std::string path_;
 };
+
+// Prepends "path: " to an error, unless it already begins with that.
+Status PrefixWithPath(const std::string& path, const Status& status);
+// Adds `path` to an error that identifies its file only by inode number. Call() applies it.
+Status ExplainLeaderError(v1::Method method, const std::string& path, const Status& error);
 
 // Returns whether the paths of a call must stay within its directory (common/barriers.h).
 bool AreOwnMountsUnknown(const std::string& path);

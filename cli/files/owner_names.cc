@@ -30,7 +30,8 @@ Result<uint32_t> FindOwner(const std::string& name, bool is_user) {
   const char* end = name.data() + name.size();
   const auto [stopped, error] = std::from_chars(name.data(), end, id);
   if (error == std::errc() && stopped == end) return id;
-  return Fail(ErrorCode::kInvalidArgument, "this host knows no {} '{}': give the number instead",
+  return Fail(ErrorCode::kInvalidArgument,
+              "unknown {} '{}' on this host: specify the numeric ID instead",
               is_user ? "user" : "group", Printable(name));
 }
 // NOLINTEND(concurrency-mt-unsafe)

@@ -24,7 +24,7 @@ Result<ExitCode> ListPools(const ClusterOptions& options, const Console& console
 }  // namespace
 
 void AddPoolLsVerb(CLI::App& pool, Action& chosen) {
-  CLI::App& verb = *pool.add_subcommand("ls", "One line for each pool");
+  CLI::App& verb = *pool.add_subcommand("ls", "List pools");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
   verb.callback([&chosen, options] {

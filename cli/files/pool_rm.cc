@@ -30,7 +30,7 @@ Result<ExitCode> RunPoolRm(const PoolRmOptions& options, const Console& console)
   if (options.cluster.json) {
     PrintJsonOf(request, console);
   } else {
-    console.out << "Pool " << options.pool << " is removed.\n";
+    console.out << "Pool " << options.pool << " was removed.\n";
   }
   return ExitCode::kOk;
 }
@@ -41,7 +41,7 @@ void AddPoolRmVerb(CLI::App& pool, Action& chosen) {
   CLI::App& verb = *pool.add_subcommand("rm", "Remove a pool that no file or directory uses");
   auto options = std::make_shared<PoolRmOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("pool,--pool", options->pool, "Its id, from 'cairn pool ls'")->required();
+  verb.add_option("pool,--pool", options->pool, "Pool ID, from 'cairn pool ls'")->required();
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunPoolRm(*options, console); };
   });

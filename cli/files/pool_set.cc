@@ -29,12 +29,12 @@ Result<ExitCode> SetPool(const PoolOptions& options, const Console& console) {
 }  // namespace
 
 void AddPoolSetVerb(CLI::App& pool, Action& chosen) {
-  CLI::App& verb = *pool.add_subcommand("set", "Changes a pool");
+  CLI::App& verb = *pool.add_subcommand("set", "Change the settings of a pool");
   auto options = std::make_shared<PoolOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("--pool", options->pool, "Its id; the default pool unless given");
+  verb.add_option("--pool", options->pool, "Pool ID (default: the default pool)");
   verb.add_option("--min-active", options->min_active,
-                  "Active copies below which a group takes no writes")
+                  "Minimum number of active copies for a placement group to accept writes")
       ->required()
       ->check(CLI::Range(1, 16));
   verb.callback([&chosen, options] {

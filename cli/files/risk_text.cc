@@ -20,7 +20,7 @@ struct RiskWords {
 RiskWords WordsOfRisk(v1::Risk risk) {
   switch (risk) {
     case v1::RISK_NONE:
-      return {"layout", "made with fewer copies"};
+      return {"layout", "created with fewer copies"};
     case v1::RISK_COPY_MISSING:
       return {"missing", "a copy is missing"};
     case v1::RISK_LAST_COPY:
@@ -34,27 +34,28 @@ RiskWords WordsOfRisk(v1::Risk risk) {
     case v1::RISK_DIVERGED:
       return {"diverged", "in chunks whose replicas differ"};
     case v1::RISK_GIVEN_UP:
-      return {"given-up", "given up and lost"};
+      return {"given-up", "declared lost"};
     case v1::RISK_MAY_BE_LOST:
-      return {"may-be-lost", "may be lost, because the other copies are down, behind or damaged"};
+      return {"may-be-lost", "may be lost, because the other copies are offline, stale or corrupt"};
     case v1::RISK_WOULD_BE_LOST:
       return {"would-be-lost", "would be lost"};
     default:
-      return {"at-risk", "at a risk that only a newer cairn knows"};
+      return {"at-risk", "at risk (upgrade cairn for details)"};
   }
 }
 
 std::string AmountAtRisk(const v1::FilesAtRisk& files) {
-  if (files.files() == 0 && !files.complete()) return "no file so far";
-  if (files.files() == 0) return "no file was found to have data there";
+  if (files.files() == 0 && !files.complete()) return "no files found so far";
+  if (files.files() == 0) return "no affected files found";
   return fmt::format("{}{} in {}", files.complete() ? "" : "at least ", FormatBytes(files.bytes()),
                      CountText(files.files(), "file"));
 }
 
 std::string ReservationAbout(const v1::FilesAtRisk& files) {
-  if (!files.failure().empty()) return " (not all files were looked at: " + files.failure() + ")";
+  if (!files.failure().empty()) return " (not all files were checked: " + files.failure() + ")";
   if (!files.complete()) {
-    return files.searching() ? " (the search goes on; ask again)" : " (the search was cut short)";
+    return files.searching() ? " (search in progress; check again later)"
+                             : " (the search is incomplete)";
   }
   if (files.age_seconds() < kOldFiguresSeconds) return "";
   return fmt::format(" (as of {} s ago)", files.age_seconds());

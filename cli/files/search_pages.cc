@@ -19,7 +19,7 @@ Result<v1::SearchFilesResponse> FetchSearchPage(AdminClient& client,
   const Status status = client.CallLeader("SearchFiles", request, page,
                                           Deadline::After(kSearchPageTime), kSearchPageTime / 2);
   if (status.code() == ErrorCode::kUnimplemented) {
-    return Fail(status.code(), "the leading metaserver is too old to search for files");
+    return Fail(status.code(), "the metaserver leader is too old to search for files: upgrade it");
   }
   RETURN_IF_ERROR(status);
   return page;

@@ -63,13 +63,14 @@ class SubdirectoryWalk {
       const std::string below = fmt::format("{}/{}", path, name);
       RETURN_IF_ERROR(VisitChild(directory, attributes.st_dev, below, name));
     }
-    return Status::Error(ErrorCode::kDeadlineExceeded, "the time ran out in {}", Printable(path));
+    return Status::Error(ErrorCode::kDeadlineExceeded, "timed out while scanning {}",
+                         Printable(path));
   }
 
   Status VisitChild(const Descriptor& parent, dev_t device, const std::string& path,
                     const std::string& name) {
     if (mount_points_.contains(path)) {
-      skipped_.push_back(Printable(path) + ": something is mounted there");
+      skipped_.push_back(Printable(path) + ": is a mount point");
       return OkStatus();
     }
     const Descriptor child(

@@ -37,7 +37,7 @@ Result<uint64_t> ParseRevision(const std::string& text) {
   uint64_t revision = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), revision);
   if (error == std::errc() && end == text.data() + text.size()) return revision;
-  return Fail(ErrorCode::kInvalidArgument, "'{}' is no revision", Printable(text));
+  return Fail(ErrorCode::kInvalidArgument, "invalid revision '{}'", Printable(text));
 }
 
 // Saving such a cursor would be a change to tell, and so on for ever.
@@ -48,7 +48,7 @@ Status CheckCursorIsOutside(const std::string& cursor, const std::string& direct
     above = above.parent_path();
     if (!std::filesystem::equivalent(above, directory, error)) continue;
     return Status::Error(ErrorCode::kInvalidArgument,
-                         "the cursor {} lies below the directory that is watched", cursor);
+                         "the cursor {} must be outside the watched directory", cursor);
   }
   return OkStatus();
 }
@@ -114,13 +114,14 @@ class ChangeWatch {
     if (error) return Status::FromErrno(error.value(), options_.path);
     ASSIGN_OR_RETURN(directory_, FindLocalFile(place));
     ASSIGN_OR_RETURN(mount_, MountCaller::Open(place, directory_));
+    mount_.set_shown_path(options_.path);
     return OkStatus();
   }
 
   Status Begin(const v1::ReadChangesResponse& first) const {
     if (saved_ && saved_->directory != first.inode()) {
       return Status::Error(ErrorCode::kInvalidArgument,
-                           "{} is the cursor of another directory, or of one that had this name",
+                           "{} is the cursor of another directory, or the directory was recreated",
                            *options_.cursor);
     }
     if (std::ranges::count(request_.only(), v1::CHANGE_ARRIVED) > 0 && !first.reports_arrivals()) {
@@ -165,7 +166,7 @@ class ChangeWatch {
       RETURN_IF_ERROR(Save(page, change.revision()));
     }
     if (!lines.empty() && !(console_.out << lines << std::flush)) {
-      return {ErrorCode::kIoError, "the output cannot be written"};
+      return {ErrorCode::kIoError, "cannot write to standard output"};
     }
     // The cursor of a file may lie beside it, and each saving then brings another page.
     if (!name_.empty() && saved_ && !is_any_told && !next_idle_save_.Passed()) return OkStatus();
@@ -179,7 +180,7 @@ class ChangeWatch {
     saved_ = cursor;
     Status status = SaveCursor(*options_.cursor, cursor);
     if (status.ok()) return status;
-    return Status::Error(ErrorCode::kIoError, "the cursor cannot be saved: {}", status.message());
+    return Status::Error(ErrorCode::kIoError, "cannot save the cursor: {}", status.message());
   }
 
   const ChangeWatchOptions& options_;
@@ -207,7 +208,7 @@ Result<ExitCode> RunWatch(const ChangeWatchOptions& options, const Console& cons
       ended.code() == ErrorCode::kNotFound || ended.code() == ErrorCode::kStaleHandle;
   if (is_removed) return Fail(ErrorCode::kNotFound, "{} was removed", Printable(options.path));
   if (ended.code() != ErrorCode::kRange) return Fail(ended);
-  const Status late(ended.code(), ended.message() + ". Begin anew, and then walk the tree once");
+  const Status late(ended.code(), ended.message() + ". Start a new watch, then rescan the tree");
   PrintFailure(late, ExitCode::kTooLate, /*json=*/false, console);
   return ExitCode::kTooLate;
 }
@@ -215,24 +216,27 @@ Result<ExitCode> RunWatch(const ChangeWatchOptions& options, const Console& cons
 }  // namespace
 
 void AddWatchVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("watch", "Tells what any mount changes below a directory");
+  CLI::App& verb =
+      *app.add_subcommand("watch", "Report changes to a file or directory tree from all mounts");
   verb.footer(
       "Kinds: created, removed, renamed, exchanged, changed (attributes), modified (contents),\n"
-      "written (closed and complete) and abandoned (its writer's mount is gone).\n"
+      "written (closed and complete) and abandoned (the writer's mount was lost).\n"
       "With '--only arrived', each complete file is reported once under its final name.\n"
-      "Exit code 8: the changes that follow the revision or the cursor are no longer kept.");
+      "Exit code 8: the changes after the revision or cursor are no longer retained.");
   auto options = std::make_shared<ChangeWatchOptions>();
-  verb.add_option("path", options->path, "A directory or a file below a mount")->required();
-  CLI::Option* since = verb.add_option("--since", options->since, "Begin after this revision");
-  verb.add_option("--cursor", options->cursor, "Go on where this file says, and keep it up to date")
+  verb.add_option("path", options->path, "File or directory on a Cairn mount")->required();
+  CLI::Option* since = verb.add_option("--since", options->since, "Start after this revision");
+  verb.add_option("--cursor", options->cursor,
+                  "Resume from the position saved in this file, and keep it updated")
       ->excludes(since);
-  verb.add_option("--only", options->only, "Only these kinds, with commas between them")
+  verb.add_option("--only", options->only, "Report only these kinds (comma-separated)")
       ->delimiter(',')
       ->allow_extra_args(false);
-  CLI::Option* json = verb.add_flag("--json", options->json, "A line of JSON for each change");
-  verb.add_option("--exec", options->command, "Run this for each change, with its path added")
+  CLI::Option* json = verb.add_flag("--json", options->json, "Print one line of JSON per change");
+  verb.add_option("--exec", options->command,
+                  "Run this command for each change, with the path appended")
       ->excludes(json);
-  verb.add_flag("--no-follow", options->no_follow, "End when all that has happened is told");
+  verb.add_flag("--no-follow", options->no_follow, "Exit after reporting past changes");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunWatch(*options, console); };
   });

@@ -24,7 +24,7 @@ const char* MemberStateName(v1::MemberState state) {
 std::string LayoutText(const v1::WhereResponse& where) {
   if (where.copies() == 0) return "no chunks";
   const bool is_small = S_ISREG(where.attributes().mode()) && where.attributes().size() != 0;
-  if (is_small && where.chunks().empty()) return "kept by the metaservers with its attributes";
+  if (is_small && where.chunks().empty()) return "stored inline on the metaservers";
   return fmt::format("chunks of {}, {}", FormatBytes(where.layout().chunk_size()),
                      CopiesText(where.copies()));
 }
@@ -40,7 +40,7 @@ void PrintWhere(const WhereOptions& options, const v1::WhereResponse& where,
                              where.attributes().inode(), FormatBytes(where.attributes().size()),
                              LayoutText(where));
   if (!where.layers().empty()) {
-    console.out << fmt::format("its chunks lie in these layers, the highest first: {}\n",
+    console.out << fmt::format("chunk layers, highest first: {}\n",
                                fmt::join(where.layers(), ", "));
   }
   Table table({"CHUNK", "GROUP", "EPOCH", "WRITTEN", "SERVERS"});
@@ -71,10 +71,10 @@ Result<ExitCode> Where(const WhereOptions& options, const Console& console) {
 }  // namespace
 
 void AddWhereVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("where", "Which chunkservers hold the chunks of a file");
+  CLI::App& verb = *app.add_subcommand("where", "Show which chunkservers store a file's chunks");
   auto options = std::make_shared<WhereOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("path", options->path, "A local path below a mount")->required();
+  verb.add_option("path", options->path, "Path on a Cairn mount")->required();
   verb.add_option("more", options->more_paths, "Additional paths");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) {

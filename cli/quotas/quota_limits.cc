@@ -19,15 +19,15 @@ Result<uint64_t> ParseLimit(std::string_view given, bool of_bytes) {
   const Result<uint64_t> amount = of_bytes ? ParseSize(text) : ParseItemCount(text);
   const char* examples = of_bytes ? "10G, 10 GiB, 1.5TB or none" : "50000, 50k, 1.5M or none";
   const auto refuse = [&](std::string_view why) {
-    return Fail(ErrorCode::kInvalidArgument, "'{}' is {}: write {}", Printable(given, 100), why,
-                examples);
+    return Fail(ErrorCode::kInvalidArgument, "invalid limit '{}': {} (examples: {})",
+                Printable(given, 100), why, examples);
   };
   if (!amount) {
     return Fail(ErrorCode::kInvalidArgument, "invalid {} '{}' (examples: {})",
                 of_bytes ? "size" : "number of inodes", Printable(given, 100), examples);
   }
   if (*amount > kLargestLimit) return refuse("too large");
-  if (*amount == 0) return refuse("no limit that could be met");
+  if (*amount == 0) return refuse("must be greater than zero");
   if (of_bytes && *amount < kBlockSize) return refuse("less than one block of 4 KiB");
   return *amount;
 }

@@ -113,18 +113,21 @@ std::vector<std::string> RemarksOn(const v1::SetQuotaResponse& set) {
   const v1::QuotaAmount& used = set.quota().used();
   std::vector<std::string> remarks;
   if (hard.bytes() > 0 && used.bytes() > hard.bytes()) {
-    remarks.push_back(fmt::format("{} are in use already: nothing is removed, and no file can grow",
-                                  FormatBytes(used.bytes())));
+    remarks.push_back(
+        fmt::format("{} are already in use: existing data is kept, but files cannot grow",
+                    FormatBytes(used.bytes())));
   }
   if (hard.inodes() > 0 && used.inodes() > hard.inodes()) {
-    remarks.push_back(fmt::format("{} are in use already: nothing is removed, and none can be made",
-                                  CountText(used.inodes(), "inode")));
+    remarks.push_back(
+        fmt::format("{} are already in use: existing files are kept, but no more can be created",
+                    CountText(used.inodes(), "inode")));
   }
   for (const v1::QuotaStatus& above : set.above()) {
     const v1::QuotaAmount& outer = above.limits().hard();
     const auto remark = [&](const std::string& limit) {
-      remarks.push_back(fmt::format("it lies in {}, whose smaller limit of {} applies too",
-                                    above.subject().path(), limit));
+      remarks.push_back(
+          fmt::format("the directory is inside {}, whose smaller limit of {} also applies",
+                      above.subject().path(), limit));
     };
     if (outer.bytes() > 0 && outer.bytes() < hard.bytes()) remark(FormatBytes(outer.bytes()));
     if (outer.inodes() > 0 && outer.inodes() < hard.inodes()) {

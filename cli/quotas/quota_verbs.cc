@@ -69,15 +69,14 @@ Result<v1::QuotaSubject> SubjectFrom(QuotaOptions& options, const std::string& p
   if (options.cluster_path) {
     if (Printable(*options.cluster_path) != *options.cluster_path) {
       return Fail(ErrorCode::kInvalidArgument,
-                  "--path must be printable UTF-8: name the directory below a mount instead");
+                  "--path must be printable UTF-8: specify the directory on a mount instead");
     }
     subject.set_path(*options.cluster_path);
     return subject;
   }
   if (path.empty()) {
-    return Fail(
-        ErrorCode::kInvalidArgument,
-        "name a directory, or give --user, --group, --default-user, --default-group or --path");
+    return Fail(ErrorCode::kInvalidArgument,
+                "specify a directory, --user, --group, --default-user, --default-group or --path");
   }
   ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(path));
   RETURN_IF_ERROR(CheckDirectory(path, directory));
@@ -105,7 +104,7 @@ Result<v1::QuotaChange> QuotaChangeFrom(const QuotaOptions& options) {
   }
   if (change.ByteSizeLong() > 0) return change;
   return Fail(ErrorCode::kInvalidArgument,
-              "give --bytes, --inodes, --soft-bytes, --soft-inodes or --grace");
+              "specify --bytes, --inodes, --soft-bytes, --soft-inodes or --grace");
 }
 
 // The change is to hold for whatever a script does next. A silent mount hears of it on its return.
@@ -272,16 +271,15 @@ Result<ExitCode> RunQuotaShow(const QuotaOptions& options, const Console& consol
 }
 
 void AddOwnerOptions(CLI::App& verb, QuotaOptions& options) {
-  CLI::Option* user = verb.add_option("--user", options.user, "A user, by name or number");
-  verb.add_option("--group", options.group, "A group, by name or number")->excludes(user);
+  CLI::Option* user = verb.add_option("--user", options.user, "User name or ID");
+  verb.add_option("--group", options.group, "Group name or ID")->excludes(user);
 }
 
 void AddSubjectOptions(CLI::App& verb, QuotaOptions& options) {
   CLI::Option* directory = verb.add_option("directory", options.paths, "Directories on a mount");
   AddOwnerOptions(verb, options);
   directory->excludes("--user", "--group");
-  verb.add_option("--path", options.cluster_path,
-                  "A directory, counted from the root of the cluster")
+  verb.add_option("--path", options.cluster_path, "Directory path relative to the cluster root")
       ->excludes(directory)
       ->excludes("--user", "--group");
   verb.add_flag("--default-user", options.default_user,
@@ -295,20 +293,22 @@ void AddSubjectOptions(CLI::App& verb, QuotaOptions& options) {
 }
 
 void AddLimitOptions(CLI::App& verb, QuotaOptions& options) {
-  verb.add_option("--bytes", options.bytes, "The hard limit: 10G, 10 GiB, 1.5TB, or none");
-  verb.add_option("--inodes", options.inodes, "The same for files and directories: 50000, 1M");
-  verb.add_option("--soft-bytes", options.soft_bytes, "A limit that may be exceeded for a time");
-  verb.add_option("--soft-inodes", options.soft_inodes, "The same for files and directories");
-  verb.add_option("--grace", options.grace, "That time: 12h, 30d (default: 7d)");
+  verb.add_option("--bytes", options.bytes, "Hard limit on space: 10G, 10 GiB, 1.5TB, or none");
+  verb.add_option("--inodes", options.inodes, "Hard limit on files and directories: 50000, 1M");
+  verb.add_option("--soft-bytes", options.soft_bytes,
+                  "Soft limit on space, which may be exceeded during the grace period");
+  verb.add_option("--soft-inodes", options.soft_inodes, "Soft limit on files and directories");
+  verb.add_option("--grace", options.grace, "Grace period: 12h, 30d (default: 7d)");
   verb.footer(
-      "Limits that are not given stay as they are. Bytes are allocated ones of one copy, as du(1)\n"
-      "counts them. G and GiB count in 1024s, and GB in 1000s. Quotas hold for root too.");
+      "Omitted limits are unchanged. Space is the allocated size of one copy, as du(1) reports "
+      "it.\n"
+      "G and GiB are powers of 1024; GB is a power of 1000. Quotas also apply to root.");
 }
 
 }  // namespace
 
 void AddQuotaVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& group = *app.add_subcommand("quota", "Limits for directories, users and groups");
+  CLI::App& group = *app.add_subcommand("quota", "Manage directory, user and group quotas");
   group.require_subcommand(1);
   auto options = std::make_shared<QuotaOptions>();
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
@@ -318,16 +318,16 @@ void AddQuotaVerbs(CLI::App& app, Action& chosen) {
     });
     return verb;
   };
-  CLI::App& set = add("set", "Limit the bytes or the inodes of one of them", RunQuotaSet);
-  CLI::App& list = add("ls", "List all quotas and their use", RunQuotaLs);
-  CLI::App& show = add("show", "The quotas that apply to a file and to you", RunQuotaShow);
-  CLI::App& remove = add("rm", "Remove a quota, and no file", RunQuotaRm);
+  CLI::App& set = add("set", "Set space or inode limits", RunQuotaSet);
+  CLI::App& list = add("ls", "List all quotas and their usage", RunQuotaLs);
+  CLI::App& show = add("show", "Show the quotas that apply to a path and to you", RunQuotaShow);
+  CLI::App& remove = add("rm", "Remove a quota without deleting any files", RunQuotaRm);
   for (CLI::App* verb : {&set, &remove}) AddSubjectOptions(*verb, *options);
   AddLimitOptions(set, *options);
   for (CLI::App* verb : {&set, &list, &remove}) AddClusterOptions(*verb, options->cluster);
   show.add_option("path", options->paths, "Files or directories on a mount (default: .)");
   AddOwnerOptions(show, *options);
-  show.add_flag("--json", options->cluster.json, "Answer in JSON");
+  show.add_flag("--json", options->cluster.json, "Print JSON");
 }
 
 }  // namespace cairn

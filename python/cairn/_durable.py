@@ -85,8 +85,8 @@ class WriteScope:
 
 @contextlib.contextmanager
 def durable(directory: Path, *, sync_mount: bool = False) -> Iterator[None]:
-    """When the block ends, all that this process and its descendants have written in it to the
-    directory's mount is on disk. OSError names what was lost."""
+    """Syncs, at the end of the block, what this process and its descendants wrote to the
+    directory's mount during the block. Raises OSError, naming the files, if writes were lost."""
     process = os.getpid()
     with Directory(directory) as opened:
         scope = WriteScope(opened.ioctl_fileno(), opened.path, sync_mount, identify(opened.path))

@@ -1,4 +1,4 @@
-"""What can go wrong. Any refusal that has no class here is an OSError, and has changed nothing."""
+"""Exceptions. Any other rejected request raises OSError and changes nothing."""
 
 import errno
 
@@ -12,19 +12,20 @@ class ConditionFailed(Exception):
 
 
 class OutcomeUnknown(Exception):
-    """The transaction got no answer. It has run as a whole, or will, or never does."""
+    """No reply was received. The transaction is atomic, but may or may not be applied, now or
+    later."""
 
 
 class LockLost(Exception):
-    """The lock, or the job, is no longer this process's. Another may have it."""
+    """This process no longer holds the lock or job. Another process may hold it."""
 
 
 class TooLate(Exception):
-    """The changes that follow the revision or the cursor are no longer kept."""
+    """The changes after the revision or cursor are no longer retained."""
 
 
 class Unavailable(OSError):
-    """No leader has answered. Nothing was changed, and another try may work."""
+    """No leader responded. Nothing was changed, and the call can be retried."""
 
 
 # These are the numbers of ErrorCode in common/status.h. Any that is not listed stands for EIO.

@@ -59,18 +59,18 @@ def _try_to_get(directory: Directory, paths: list[str]) -> dict[str, File] | Non
 
 
 def get_all(directory: Path, paths: Iterable[Path]) -> dict[str, File]:
-    """Returns up to 128 files as they all were at one moment, without those that were absent."""
+    """Reads up to 128 files atomically. Missing files are omitted from the result."""
     names = [os.fspath(path) for path in paths]
     with Directory(directory) as opened:
         for _ in range(_MOST_READS):
             files = _try_to_get(opened, names)
             if files is not None:
                 return files
-    raise OSError(errno.EBUSY, "the files keep changing", os.fspath(directory))
+    raise OSError(errno.EBUSY, "the files changed during every read attempt", os.fspath(directory))
 
 
 def get(path: Path) -> File:
-    """Returns the contents of a file, and the tag that stands for them."""
+    """Returns the contents of a file and their version tag."""
     directory, name = os.path.split(path)
     files = get_all(directory, [name])
     if not files:
@@ -80,7 +80,7 @@ def get(path: Path) -> File:
 
 def put(path: Path, data: bytes | str, *, if_tag: str | None = None, if_absent: bool = False,
         mode: int | None = None, ttl: Seconds | None = None, sequential: bool = False) -> Result:
-    """It is a transaction with one step: see Transaction.put() and Transaction.commit()."""
+    """Creates or replaces a file atomically. See Transaction.put() and Transaction.commit()."""
     directory, name = os.path.split(path)
     change = transaction(directory)
     if if_tag is not None:
@@ -92,8 +92,9 @@ def put(path: Path, data: bytes | str, *, if_tag: str | None = None, if_absent: 
 
 @contextlib.contextmanager
 def register(path: Path, data: bytes | str, *, sequential: bool = False) -> Iterator[str]:
-    """Makes a file that goes when the block, the process or the mount's session ends, and
-    yields its path. BlockingIOError: another process has registered it."""
+    """Creates an ephemeral file and yields its path. The file is removed when the block, the
+    process or the mount's session ends. Raises BlockingIOError if another process has registered
+    it."""
     folder, name = os.path.split(path)
     with Directory(folder) as directory:
         change = Transaction(directory).put(name, data, sequential=sequential)

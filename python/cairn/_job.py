@@ -95,22 +95,23 @@ class Job:
     def data(self) -> bytes:
         data = read_contents(self._worker.base, self._place, self._taken)
         if data is None:
-            raise LockLost(f"the job {self.path} is gone")
+            raise LockLost(f"the job {self.path} no longer exists")
         return data
 
     def acknowledge(self) -> None:
-        """Removes the job and commits `result`. LockLost: the job had timed out, or its session
-        had ended, and nothing was changed. After any exception the worker no longer has it."""
+        """Removes the job and commits `result` atomically. Raises LockLost, and changes nothing, if
+        the job timed out or its session ended. After any exception the worker no longer holds the
+        job."""
         self._finish(take_next=False)
 
     def release(self) -> None:
-        """The attempt has failed. The job comes again, or becomes a dead letter."""
+        """Marks the attempt as failed. The job is retried or becomes a dead letter."""
         if self._is_held():
             with contextlib.suppress(OSError, OutcomeUnknown):
                 self._worker.run(self._begin()._step("RELEASE", "", inode=self._taken["inode"]))
 
     def extend(self, seconds: Seconds | None = None) -> None:
-        """The worker may keep the job for so long from now on, or for the queue's timeout."""
+        """Resets the job's deadline to `seconds` from now (default: the queue's timeout)."""
         change = self._begin().if_locked(self._place, self.token)
         try:
             change._step("EXTEND", self._place, seconds=whole_seconds(seconds, "seconds"))._run()
@@ -124,14 +125,14 @@ class Job:
         return self._worker.token == self.token and self._worker.process == os.getpid()
 
     def _lost(self) -> LockLost:
-        return LockLost(f"this worker does not have the job {self.path}")
+        return LockLost(f"this worker does not hold the job {self.path}")
 
     def _sync(self) -> None:
         try:
             if self._scope:
                 self._scope.sync()
         except OSError as error:
-            self._record_failure("its output is not on disk", str(error), is_synced=True)
+            self._record_failure("cannot sync the output", str(error), is_synced=True)
             raise
 
     def _record_failure(self, cause: str, output: str, is_synced: bool) -> None:

@@ -96,10 +96,10 @@ class _LockFile:
 
 
 class Lock:
-    """A context manager that locks a file, which it makes if there is none. Without `wait` it
-    raises BlockingIOError if another has the lock. Once the lock is lost, the mount refuses the
-    changes of this process until the block ends, and that raises LockLost. Threads and forked
-    children that enter the same object exclude each other."""
+    """A context manager that locks a file, creating it if necessary. With `wait=False`, raises
+    BlockingIOError if the lock is held. If the lock is lost, the mount rejects changes from this
+    process until the block exits, which raises LockLost. Threads and forked children that enter the
+    same object exclude each other."""
 
     def __init__(self, path: Path, *, shared: bool = False, wait: bool = True,
                  sync_mount: bool = False) -> None:
@@ -146,8 +146,8 @@ class Lock:
                     raise self._lost()
 
     def check(self) -> None:
-        """Asks the leader. Raises LockLost, also if the file was removed or replaced, or
-        TimeoutError after two seconds without an answer."""
+        """Verifies the lock with the leader. Raises LockLost if it was lost or the file was removed
+        or replaced, and TimeoutError after two seconds without a reply."""
         held = self._held.get(self._find_holder())
         if held is None or not held[0].is_locked() or not held[0].has_its_path():
             raise self._lost()
@@ -160,4 +160,4 @@ class Lock:
         return own if own in holders else holders[-1]
 
     def _lost(self) -> LockLost:
-        return LockLost(f"the lock of {self.path} is not held")
+        return LockLost(f"the lock on {self.path} is not held")

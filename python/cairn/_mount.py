@@ -193,7 +193,7 @@ class Directory:
             except OSError as error:
                 if changes and not request and (method == 0 or error.errno in (
                         errno.ENOTCONN, errno.ECONNABORTED, errno.EINTR, errno.EIO)):
-                    raise OutcomeUnknown(f"the mount did not answer: {error.strerror}") from error
+                    raise OutcomeUnknown(f"the mount did not reply: {error.strerror}") from error
                 raise explain(error, self.path) from None
             _, code, size, left = HEADER.unpack_from(call)
             if code != 0:

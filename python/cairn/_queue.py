@@ -38,10 +38,10 @@ def _has_job(status: Message) -> bool:
 
 
 class Queue:
-    """Each thread and each forked child is a worker, which has one job at a time. The paths of a
-    job's `result` are relative to `base`, which is the queue or a directory above it on the same
-    mount. With `sync`, what the process and its descendants have written since a job was taken is
-    synced before that is acknowledged, and with `sync_mount` what any process has."""
+    """A job queue. Each thread or forked child is a worker that holds one job at a time. Paths in a
+    job's `result` are relative to `base`: the queue or an ancestor on the same mount. With `sync`,
+    writes by the process and its descendants during a job are synced before the job is
+    acknowledged. `sync_mount` extends this to all processes."""
 
     def __init__(self, path: Path, *, base: Path | None = None, sync: bool = True,
                  sync_mount: bool = False) -> None:
@@ -64,8 +64,9 @@ class Queue:
     def create(cls, path: Path, *, attempts: int | None = None, timeout: Seconds | None = None,
                delay: Seconds | None = None, base: Path | None = None, sync: bool = True,
                sync_mount: bool = False) -> "Queue":
-        """Makes a queue of a new or empty directory, or changes the settings of one. A worker has
-        `timeout` seconds for a job, and one that has failed comes again after `delay` seconds."""
+        """Creates a queue in a new or empty directory, or changes an existing queue's settings.
+        Each attempt is limited to `timeout` seconds, and a failed job is retried after `delay`
+        seconds."""
         delay_ms = None if delay is None else round(1000 * seconds_of(delay))
         settings = {"attempts": checked(attempts, 1, "attempts"),
                     "timeout_seconds": whole_seconds(timeout, "timeout"),
@@ -83,7 +84,7 @@ class Queue:
         self.close()
 
     def __iter__(self) -> Iterator[Job]:
-        """Yields job after job, for ever. It waits through an outage of the cluster."""
+        """Yields jobs indefinitely, retrying during cluster outages."""
         while True:
             try:
                 job = self.take()
@@ -94,7 +95,7 @@ class Queue:
                 yield job
 
     def close(self) -> None:
-        """It gives back the jobs of all threads."""
+        """Releases the jobs held by all threads."""
         self._worker().queue.close()
         for reference in self._workers.valuerefs():
             if worker := reference():
@@ -103,17 +104,17 @@ class Queue:
                 worker.give_back()
 
     def put(self, data: bytes | str, name: str | None = None) -> str:
-        """Returns the job's name. ConditionFailed: a job of this `name` is in the queue."""
+        """Submits a job and returns its name. Raises ConditionFailed if `name` exists."""
         if name is None:
             return self.put_all([data])[0]
         if "/" in name or name.startswith("."):
-            raise OSError(errno.EINVAL, "a job's name has no slash, and no dot in front", name)
+            raise OSError(errno.EINVAL, "job names cannot contain '/' or start with '.'", name)
         Transaction(self._open_for_puts()).if_absent(name).put(name, data).commit()
         return name
 
     def put_all(self, jobs: Iterable[bytes | str]) -> list[str]:
-        """Puts 128 jobs in each transaction, and returns their names. After an exception those of
-        the earlier transactions stay, and its note says how many they are."""
+        """Submits jobs in transactions of 128 and returns their names. On an exception, earlier
+        batches remain queued, and the exception's note gives the number of jobs submitted."""
         directory = self._open_for_puts()
         names: list[str] = []
         left = iter(jobs)
@@ -125,7 +126,7 @@ class Queue:
                 names += [result.name for result in change.commit()]
         except BaseException as error:
             if names:
-                error.add_note(f"{len(names)} jobs were put before that")
+                error.add_note(f"{len(names)} jobs were submitted before the error")
             raise
         return names
 

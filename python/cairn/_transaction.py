@@ -16,12 +16,12 @@ from ._wire import Message
 
 MOST_STEPS = 128
 MOST_STEP_BYTES = 4096
-_FAILURES = ["does not exist", "exists", "has another tag", "is not locked with this token"]
+_FAILURES = ["does not exist", "exists", "has a different tag", "is not locked with this token"]
 
 
 @dataclasses.dataclass(frozen=True)
 class Result:
-    """It tells of the file of one step, as the whole transaction has left it."""
+    """The state of one step's file after the whole transaction."""
     tag: str
     name: str  # Only a sequential file has one.
 
@@ -53,8 +53,9 @@ def _umask() -> int:
 
 
 class Transaction:
-    """Its paths are relative to its directory, have no "..", and follow no symbolic link. As a
-    context manager it commits at the end of the block, unless that raises an exception."""
+    """An atomic set of conditions and steps. Paths are relative to the transaction's directory,
+    must not contain "..", and do not follow symbolic links. As a context manager, commits at the
+    end of the block unless an exception is raised."""
 
     def __init__(self, directory: Directory, sync: bool = True) -> None:
         self._directory = directory
@@ -85,8 +86,8 @@ class Transaction:
 
     def put(self, path: Path, data: bytes | str, *, mode: int | None = None,
             ttl: Seconds | None = None, sequential: bool = False) -> "Transaction":
-        """A new file takes the place of what is at `path`, and keeps its rights. It is removed
-        after `ttl` seconds. A sequential one gets a rising number at the end of its name."""
+        """Creates or replaces `path`, preserving existing permissions. The file expires after `ttl`
+        seconds. With `sequential`, a sequence number is appended to its name."""
         contents = data.encode() if isinstance(data, str) else bytes(memoryview(data))
         return self._step("PUT", path, data=contents, mode=checked(mode, 0, "mode"),
                           seconds=whole_seconds(ttl, "ttl"), is_sequential=sequential or None)
@@ -95,7 +96,7 @@ class Transaction:
         return self._step("MKDIR", path, mode=checked(mode, 0, "mode"))
 
     def symlink(self, target: Path, path: Path) -> "Transaction":
-        """The link takes the place of anything but a directory."""
+        """Creates a symbolic link, replacing anything at `path` except a directory."""
         return self._step("SYMLINK", path, data=os.fsencode(target))
 
     def link(self, source: Path, path: Path) -> "Transaction":
@@ -112,14 +113,15 @@ class Transaction:
         return self._step("REMOVE", path)
 
     def keep(self, path: Path, ttl: Seconds | None) -> "Transaction":
-        """The file has `ttl` seconds to live from now on. With None it stays."""
+        """Sets the file to expire `ttl` seconds from now. None disables expiry."""
         return self._step("KEEP", path, seconds=whole_seconds(ttl, "ttl"))
 
     def commit(self) -> list[Result]:
-        """Raises ConditionFailed or OSError if nothing was changed, and OutcomeUnknown if nobody
-        can say. The transaction is empty afterwards in each case, so a retry builds it anew."""
+        """Applies the transaction atomically. ConditionFailed and OSError mean that nothing
+        changed; OutcomeUnknown means that it may have been applied. The transaction is always empty
+        afterwards, so rebuild it before retrying."""
         if not self._conditions and not self._steps:
-            raise ValueError("the transaction has no condition and no step: a commit empties it")
+            raise ValueError("the transaction has no conditions or steps (commit() clears them)")
         self.results = [Result(each.get("tag", b"").decode(), os.fsdecode(each.get("name", b"")))
                         for each in self._run()]
         return self.results
@@ -159,7 +161,7 @@ class Transaction:
         """The bytes are on disk under a hidden name before the step gives them their own."""
         path, top = os.fsdecode(step["path"]), self._directory.fileno()
         if os.path.isabs(path) or ".." in path.split("/"):
-            raise OSError(errno.EINVAL, "the path leaves the directory of the transaction", path)
+            raise OSError(errno.EINVAL, "path is outside the directory of the transaction", path)
         # An earlier step may be the one that makes the directory.
         folder = pathlib.PurePath(os.path.dirname(path))
         while folder.parts and not os.access(folder, os.F_OK, dir_fd=top):

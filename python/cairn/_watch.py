@@ -54,7 +54,7 @@ class _Cursor:
     def __init__(self, path: Path, watched: Path) -> None:
         self.path = pathlib.Path(path).resolve()
         if self.path.is_relative_to(os.path.realpath(watched)):
-            raise ValueError(f"the cursor {path} lies below the directory that is watched")
+            raise ValueError(f"the cursor {path} must be outside the watched directory")
         self.saved: tuple[bytes, int, int] | None = None  # They are cluster, inode and revision.
         try:
             with open(self.path, "rb") as file:
@@ -65,7 +65,7 @@ class _Cursor:
             return
         is_whole = len(words) == 6 and _with_checksum(b" ".join(words[:5])) == b" ".join(words)
         if not is_whole or words[:2] != [b"cairn-cursor", b"1"]:
-            raise ValueError(f"{path} is no cursor, or it is damaged")
+            raise ValueError(f"{path} is corrupt or is not a cursor file")
         self.saved = words[2], int(words[3]), int(words[4])
 
     def save(self, page: Message, revision: int) -> None:
@@ -111,14 +111,14 @@ def _follow(directory: Directory, request: Message, page: Message, cursor: _Curs
 
 def watch(path: Path, *, since: int | None = None, cursor: Path | None = None,
           only: Iterable[str] = (), follow: bool = True) -> Iterator[Change]:
-    """Yields what any mount changes below a directory after this call, or after the revision
-    `since`, or after what the file `cursor` says. A change counts as handled when the next is asked
-    for. Without `follow` it ends when all that has happened is told."""
+    """Yields changes from all mounts below a directory, starting now, after revision `since`, or at
+    the position saved in the file `cursor`. A change counts as handled when the next is requested.
+    With `follow=False`, stops after reporting past changes."""
     kinds = [only] if isinstance(only, str) else list(only)
     if unknown := set(kinds) - set(CHANGE_KINDS):
-        raise ValueError(f"{min(unknown)} is none of {', '.join(CHANGE_KINDS)}")
+        raise ValueError(f"invalid kind {min(unknown)!r} (valid kinds: {', '.join(CHANGE_KINDS)})")
     if since is not None and cursor is not None:
-        raise ValueError("since and cursor exclude each other")
+        raise ValueError("since and cursor are mutually exclusive")
     request: Message = {"after": since, "only": [CHANGE_KINDS[kind] for kind in kinds]}
     place = None if cursor is None else _Cursor(cursor, path)
     if place and place.saved:

@@ -70,7 +70,7 @@ def _read_varint(data: bytes, place: int) -> tuple[int, int]:
         if byte < 0x80:
             return value & (1 << 64) - 1, place
         shift += 7
-    raise ValueError("a number does not end")
+    raise ValueError("unterminated varint")
 
 
 def _read_fields(data: bytes) -> Iterator[tuple[int, int, Any]]:
@@ -87,9 +87,9 @@ def _read_fields(data: bytes) -> Iterator[tuple[int, int, Any]]:
         elif wire_type in (_FIXED64, _FIXED32):
             size = 8 if wire_type == _FIXED64 else 4
         else:
-            raise ValueError(f"there is no wire type {wire_type}")
+            raise ValueError(f"invalid wire type {wire_type}")
         if size > len(data) - place:
-            raise ValueError("a field is cut short")
+            raise ValueError("truncated field")
         yield key >> 3, wire_type, data[place:place + size]
         place += size
 

@@ -67,15 +67,15 @@ TEST(TransactionText, ItReadsWhatAnEditorHasSaved) {
 
 TEST(TransactionText, WhatCouldHideAConditionIsRefused) {
   const std::vector<std::pair<std::string, std::string>> cases = {
-      {"", "no valid JSON"},
+      {"", "invalid JSON"},
       {"{\"steps\": [}", "line 1, column 12"},
       {std::string("{}\0{}", 5), "NUL bytes"},
       {BytesOfUtf16(u"{}", /*is_big_endian=*/false) + "{", "invalid UTF-16"},
-      {"[]", "no object"},
+      {"[]", "expected an object"},
       {std::string(100'000, '['), "nested too deeply"},
       {std::string(5u << 20, ' '), "longer than 4 MiB"},
-      {R"({"condition": []})", "'condition' does not belong"},
-      {R"({"conditions": [], "conditions": []})", "comes twice"},
+      {R"({"condition": []})", "'condition' is not allowed"},
+      {R"({"conditions": [], "conditions": []})", "is duplicated"},
       {R"({"conditions": {}})", "list of objects"},
       {R"({"conditions": [{"kind": "exists", "path": "a", "tag": "t"}]})", "condition 1: the key"},
       {R"({"conditions": [{"path": "a"}]})", "\"kind\" is missing"},

@@ -21,9 +21,9 @@ TEST_F(LayoutVerbsTest, AChunkSizeIsAPowerOfTwoFrom1To64MiB) {
     EXPECT_THAT(err_.str(), HasSubstr("a power of two from 1M to 64M")) << size;
   }
   EXPECT_EQ(Set({"--chunk-size", "16"}), 2);
-  EXPECT_THAT(err_.str(), HasSubstr("16: a power of two"));
+  EXPECT_THAT(err_.str(), HasSubstr("16: must be a power of two"));
   EXPECT_EQ(Set({"--chunk-size", "64MB"}), 2);
-  EXPECT_THAT(err_.str(), HasSubstr("give 1M, 2M, 4M ... 64M"));
+  EXPECT_THAT(err_.str(), HasSubstr("64MB: must be a power of two from 1M to 64M"));
 }
 
 TEST_F(LayoutVerbsTest, SomethingIsSetOrAllIsInherited) {

@@ -29,11 +29,11 @@ TEST(RiskTextTest, FiguresThatAreOldOrUnfinishedSaySo) {
   EXPECT_EQ(FilesAtRiskSummary(files), "one copy is left: 4.0 KiB in 3 files (as of 90 s ago)");
   files.set_complete(false);
   EXPECT_EQ(FilesAtRiskSummary(files),
-            "one copy is left: at least 4.0 KiB in 3 files (the search was cut short)");
+            "one copy is left: at least 4.0 KiB in 3 files (the search is incomplete)");
   files.set_searching(true);
   files.set_files(0);
   EXPECT_EQ(FilesAtRiskSummary(files),
-            "one copy is left: no file so far (the search goes on; ask again)");
+            "one copy is left: no files found so far (search in progress; check again later)");
 }
 
 }  // namespace
