@@ -1,6 +1,6 @@
 cairn_library(cairn_cli
   SOURCES
-    app.cc command_tree.cc completion.cc help.cc manual.cc usage.cc version.cc
+    app.cc command_tree.cc completion.cc examples.cc help.cc manual.cc usage.cc version.cc
     backup/backup_file.cc backup/backup_restore.cc
     backup/backup_save.cc backup/exported_directory.cc backup/meta_rebuild.cc
     chunkservers/chunkserver_view.cc chunkservers/chunkservers.cc chunkservers/disk_drain.cc

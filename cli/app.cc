@@ -14,7 +14,7 @@ namespace cairn {
 
 namespace {
 void AddFleetVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& server = *app.add_subcommand("server", "The chunkservers: see them, take them out");
+  CLI::App& server = *app.add_subcommand("server", "Manage chunkservers");
   server.require_subcommand(1);
   AddServerLsVerb(server, chosen);
   AddServerShowVerb(server, chosen);
@@ -22,20 +22,21 @@ void AddFleetVerbs(CLI::App& app, Action& chosen) {
   AddServerUndrainVerb(server, chosen);
   AddServerMaintenanceVerb(server, chosen);
   AddServerRemoveVerb(server, chosen);
-  CLI::App& disk = *app.add_subcommand("disk", "The disks of the chunkservers");
+  CLI::App& disk = *app.add_subcommand("disk", "Manage chunkserver disks");
   disk.require_subcommand(1);
   AddDiskLsVerb(disk, chosen);
   AddDiskDrainVerb(disk, chosen);
   AddDiskUndrainVerb(disk, chosen);
   AddDiskRemoveVerb(disk, chosen);
   AddDiskReadmitVerb(disk, chosen);
-  CLI::App& repair = *app.add_subcommand("repair", "How missing copies are made again");
+  CLI::App& repair =
+      *app.add_subcommand("repair", "Monitor and tune the repair of under-replicated data");
   repair.require_subcommand(1);
   AddRepairLsVerb(repair, chosen);
   AddRepairThrottleVerb(repair, chosen);
   AddRepairGraceVerb(repair, chosen);
   AddRepairNowVerb(repair, chosen);
-  CLI::App& scrub = *app.add_subcommand("scrub", "How all that is stored is read to find damage");
+  CLI::App& scrub = *app.add_subcommand("scrub", "Verify checksums and repair corrupt blocks");
   scrub.require_subcommand(1);
   AddScrubStartVerb(scrub, chosen);
   AddScrubStatusVerb(scrub, chosen);
@@ -46,14 +47,14 @@ void AddFleetVerbs(CLI::App& app, Action& chosen) {
 }
 
 void AddMountsVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& session = *app.add_subcommand("session", "The mounts as the cluster knows them");
+  CLI::App& session = *app.add_subcommand("session", "List and evict client sessions");
   session.require_subcommand(1);
   AddSessionLsVerb(session, chosen);
   AddSessionEvictVerb(session, chosen);
 }
 
 void AddLockVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& lock = *app.add_subcommand("lock", "Locks that programs have on files");
+  CLI::App& lock = *app.add_subcommand("lock", "Acquire, list and break file locks");
   lock.require_subcommand(1);
   AddLockRunVerb(lock, chosen);
   AddLockLsVerb(lock, chosen);
@@ -62,10 +63,10 @@ void AddLockVerbs(CLI::App& app, Action& chosen) {
 
 void AddDiagnosisVerbs(CLI::App& app, Action& chosen) {
   AddBenchVerb(app, chosen);
-  CLI::App& log = *app.add_subcommand("log", "What servers log");
+  CLI::App& log = *app.add_subcommand("log", "Change the log level of servers and mounts");
   log.require_subcommand(1);
   AddLogLevelVerb(log, chosen);
-  CLI::App& debug = *app.add_subcommand("debug", "Material for a bug report");
+  CLI::App& debug = *app.add_subcommand("debug", "Collect diagnostics for a bug report");
   debug.require_subcommand(1);
   AddDebugBundleVerb(debug, chosen);
 }
@@ -92,67 +93,6 @@ constexpr std::array<FileVerb, 18> kFileVerbs = {{
     {"job", AddJobVerbs},
     {"trash", AddTrashVerbs},
 }};
-
-void AddVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& dev = *app.add_subcommand("dev", "A cluster of separate processes on this machine");
-  dev.require_subcommand(1);
-  AddDevUpVerb(dev, chosen);
-  AddDevDownVerb(dev, chosen);
-  AddDevSignalVerbs(dev, chosen);
-  AddDevStartVerb(dev, chosen);
-  AddDevAddVerb(dev, chosen);
-  AddDevFaultVerb(dev, chosen);
-  AddMountVerb(app, chosen);
-  AddUmountVerb(app, chosen);
-  AddResumeVerb(app, chosen);
-  AddSyncVerb(app, chosen);
-  AddConfigVerbs(app, chosen);
-  AddStatusVerb(app, chosen);
-  AddHealthVerb(app, chosen);
-  AddDfVerb(app, chosen);
-  AddTopVerb(app, chosen);
-  AddStatsVerb(app, chosen);
-  AddDoctorVerb(app, chosen);
-  for (const FileVerb& verb : kFileVerbs) verb.second(app, chosen);
-  AddEventsVerb(app, chosen);
-  AddFsckVerb(app, chosen);
-  AddFleetVerbs(app, chosen);
-  AddMountsVerbs(app, chosen);
-  AddExportVerbs(app, chosen);
-  AddUpgradeVerbs(app, chosen);
-  AddTlsVerbs(app, chosen);
-  CLI::App& meta = *app.add_subcommand("meta", "The group of metaservers");
-  meta.require_subcommand(1);
-  AddMetaLsVerb(meta, chosen);
-  AddMetaAddVerb(meta, chosen);
-  AddMetaRemoveVerb(meta, chosen);
-  AddMetaTransferLeaderVerb(meta, chosen);
-  AddMetaHashVerb(meta, chosen);
-  AddMetaRebuildVerb(meta, chosen);
-  CLI::App& backup = *meta.add_subcommand("backup", "Backup and restore of the metadata");
-  backup.alias("snapshot")->require_subcommand(1);  // Release 0.2 has that name for it.
-  AddBackupSaveVerb(backup, chosen);
-  AddBackupVerifyVerb(backup, chosen);
-  AddBackupRestoreVerb(backup, chosen);
-  AddBackupCheckVerb(backup, chosen);
-  AddBackupConfirmVerb(backup, chosen);
-  CLI::App& layout = *app.add_subcommand("layout", "Copies and chunk size, per directory");
-  layout.require_subcommand(1);
-  AddLayoutSetVerb(layout, chosen);
-  AddLayoutShowVerb(layout, chosen);
-  CLI::App& pool = *app.add_subcommand("pool", "Settings of a pool");
-  pool.require_subcommand(1);
-  AddPoolLsVerb(pool, chosen);
-  AddPoolSetVerb(pool, chosen);
-  AddPoolRmVerb(pool, chosen);
-  CLI::App& cluster = *app.add_subcommand("cluster", "Creating a cluster on real machines");
-  cluster.require_subcommand(1);
-  AddClusterInitVerb(cluster, chosen);
-  AddDiagnosisVerbs(app, chosen);
-  AddVersionVerb(app, chosen);
-  AddManualVerb(app, chosen);
-  AddCompletionVerb(app, chosen);
-}
 
 void AddAliases(CLI::App& app) {
   for (CLI::App* verb : app.get_subcommands({})) {
@@ -230,26 +170,90 @@ Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& 
 }
 }  // namespace
 
+void AddVerbs(CLI::App& app, Action& chosen) {
+  CLI::App& dev = *app.add_subcommand("dev", "Run a development cluster on this host");
+  dev.require_subcommand(1);
+  AddDevUpVerb(dev, chosen);
+  AddDevDownVerb(dev, chosen);
+  AddDevSignalVerbs(dev, chosen);
+  AddDevStartVerb(dev, chosen);
+  AddDevAddVerb(dev, chosen);
+  AddDevFaultVerb(dev, chosen);
+  AddMountVerb(app, chosen);
+  AddUmountVerb(app, chosen);
+  AddResumeVerb(app, chosen);
+  AddSyncVerb(app, chosen);
+  AddConfigVerbs(app, chosen);
+  AddStatusVerb(app, chosen);
+  AddHealthVerb(app, chosen);
+  AddDfVerb(app, chosen);
+  AddTopVerb(app, chosen);
+  AddStatsVerb(app, chosen);
+  AddDoctorVerb(app, chosen);
+  for (const FileVerb& verb : kFileVerbs) verb.second(app, chosen);
+  AddEventsVerb(app, chosen);
+  AddFsckVerb(app, chosen);
+  AddFleetVerbs(app, chosen);
+  AddMountsVerbs(app, chosen);
+  AddExportVerbs(app, chosen);
+  AddUpgradeVerbs(app, chosen);
+  AddTlsVerbs(app, chosen);
+  CLI::App& meta = *app.add_subcommand("meta", "Manage metaservers and metadata backups");
+  meta.require_subcommand(1);
+  AddMetaLsVerb(meta, chosen);
+  AddMetaAddVerb(meta, chosen);
+  AddMetaRemoveVerb(meta, chosen);
+  AddMetaTransferLeaderVerb(meta, chosen);
+  AddMetaHashVerb(meta, chosen);
+  AddMetaRebuildVerb(meta, chosen);
+  CLI::App& backup = *meta.add_subcommand("backup", "Back up and restore metadata");
+  backup.alias("snapshot")->require_subcommand(1);  // Release 0.2 has that name for it.
+  AddBackupSaveVerb(backup, chosen);
+  AddBackupVerifyVerb(backup, chosen);
+  AddBackupRestoreVerb(backup, chosen);
+  AddBackupCheckVerb(backup, chosen);
+  AddBackupConfirmVerb(backup, chosen);
+  CLI::App& layout =
+      *app.add_subcommand("layout", "Manage the replica count and chunk size of directories");
+  layout.require_subcommand(1);
+  AddLayoutSetVerb(layout, chosen);
+  AddLayoutShowVerb(layout, chosen);
+  CLI::App& pool = *app.add_subcommand("pool", "Manage storage pools");
+  pool.require_subcommand(1);
+  AddPoolLsVerb(pool, chosen);
+  AddPoolSetVerb(pool, chosen);
+  AddPoolRmVerb(pool, chosen);
+  CLI::App& cluster = *app.add_subcommand("cluster", "Initialize a production cluster");
+  cluster.require_subcommand(1);
+  AddClusterInitVerb(cluster, chosen);
+  AddDiagnosisVerbs(app, chosen);
+  AddVersionVerb(app, chosen);
+  AddManualVerb(app, chosen);
+  AddCompletionVerb(app, chosen);
+}
+
 void AddClusterOptions(CLI::App& verb, ClusterOptions& options) {
   verb.add_option("--dir", options.directory,
-                  "Directory of a dev cluster; that of 'cairn dev up' is taken if neither "
-                  "--cluster, $CAIRN_CLUSTER nor /etc/cairn/client.toml names a cluster");
-  verb.add_option("--cluster", options.cluster, "Metaservers: HOST[:PORT],... (gRPC)");
-  verb.add_option("--tls-dir", options.tls_directory, "Holds ca.crt, admin.crt and admin.key");
-  verb.add_flag("--json", options.json, "Answer in JSON");
+                  "Use the dev cluster in this directory; the default dev cluster is used if "
+                  "--cluster, $CAIRN_CLUSTER and /etc/cairn/client.toml specify no cluster");
+  verb.add_option("--cluster", options.cluster,
+                  "Connect to these metaservers: HOST[:PORT],... (gRPC)");
+  verb.add_option("--tls-dir", options.tls_directory,
+                  "Directory containing ca.crt, admin.crt and admin.key");
+  verb.add_flag("--json", options.json, "Print JSON");
 }
 
 void AddDevDirectoryOption(CLI::App& verb, std::string& directory) {
   verb.add_option("--dir", directory,
-                  "Where the dev cluster keeps everything (default ~/.local/state/cairn/dev, or "
-                  "cairn/dev in $XDG_STATE_HOME if that is set)");
+                  "Dev cluster directory (default ~/.local/state/cairn/dev, or "
+                  "$XDG_STATE_HOME/cairn/dev if that variable is set)");
 }
 
 void AddHumanReadableFlag(CLI::App& verb) {
   // This is a copy, because the old flag is destroyed before the new one is made.
   const std::string description = verb.get_help_ptr()->get_description();
   verb.set_help_flag("--help", description);
-  verb.add_flag("-h,--human-readable")->description("Changes nothing: sizes always have units");
+  verb.add_flag("-h,--human-readable")->description("Ignored; sizes are always printed with units");
 }
 
 CLI::Option* AddTextOption(CLI::App& verb, const std::string& name,
@@ -267,7 +271,7 @@ void AddServerArgument(CLI::App& verb, DiskTarget& server) {
 
 void AddDiskArgument(CLI::App& verb, DiskTarget& disk) {
   disk.one_disk = true;
-  verb.add_option("disk", disk.id, "Its id, as 'cairn disk ls' shows it")
+  verb.add_option("disk", disk.id, "Disk number, from 'cairn disk ls'")
       ->required()
       ->check(ListedNumberOf("disk", "disk ls"));
 }

@@ -38,7 +38,7 @@ _cairn() {
   if [[ $words[CURRENT] == -* ]]; then
     _describe option flags
   elif (( $#verbs )); then
-    _describe verb verbs
+    _describe command verbs
   else
     _files
   fi
@@ -128,7 +128,7 @@ Result<ShellDialect> DialectOf(const std::string& shell) {
   if (shell == "bash") return ShellDialect{kBashScript, BourneStep, BashChoices};
   if (shell == "zsh") return ShellDialect{kZshScript, BourneStep, ZshChoices};
   if (shell == "fish") return ShellDialect{kFishScript, FishStep, FishChoices};
-  return Fail(ErrorCode::kInvalidArgument, "no completion for \"{}\"; give bash, zsh or fish",
+  return Fail(ErrorCode::kInvalidArgument, "unsupported shell \"{}\"; specify bash, zsh or fish",
               shell);
 }
 
@@ -159,10 +159,10 @@ Result<ExitCode> PrintCompletion(const CommandNode& root, const CompletionOption
 }  // namespace
 
 void AddCompletionVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("completion", "Prints the completion script for a shell");
+  CLI::App& verb = *app.add_subcommand("completion", "Print a shell completion script");
   auto options = std::make_shared<CompletionOptions>();
   verb.add_option("shell", options->shell, "bash, zsh or fish")->required();
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&app, &chosen, options] {
     chosen = [&app, options](const Console& console) {
       return PrintCompletion(DescribeCommand(app), *options, console);

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "cli/examples.h"
 
 namespace cairn {
 namespace {
@@ -21,16 +22,16 @@ struct VerbGroup {
 };
 
 std::vector<VerbGroup> VerbGroups() {
-  return {{"Set up a cluster", {"dev", "config", "tls", "cluster", "upgrade"}},
-          {"Mount it", {"mount", "umount", "sync", "resume", "export", "session"}},
-          {"See how it is", {"status", "health", "events", "top", "df"}},
-          {"Files and their copies",
+  return {{"Cluster setup", {"dev", "config", "tls", "cluster", "upgrade"}},
+          {"Mounts and exports", {"mount", "umount", "sync", "resume", "export", "session"}},
+          {"Monitoring", {"status", "health", "events", "top", "df"}},
+          {"Files, quotas and replication",
            {"du", "quota", "watch", "feed", "where", "copies", "layout", "pool"}},
-          {"Keep and bring back", {"snapshot", "clone", "job", "trash"}},
-          {"Work together", {"get", "put", "txn", "lock", "register", "queue", "freeze", "thaw"}},
+          {"Snapshots and recovery", {"snapshot", "clone", "job", "trash"}},
+          {"Coordination", {"get", "put", "txn", "lock", "register", "queue", "freeze", "thaw"}},
           {"Servers and disks", {"server", "disk", "meta"}},
-          {"Check and repair", {"repair", "scrub", "fsck"}},
-          {"Look into a problem", {"doctor", "stats", "log", "bench", "debug"}}};
+          {"Integrity and repair", {"repair", "scrub", "fsck"}},
+          {"Troubleshooting", {"doctor", "stats", "log", "bench", "debug"}}};
 }
 
 std::string HelpRow(const std::string& name, const std::string& description) {
@@ -50,7 +51,7 @@ std::string OptionWithValue(const CommandOption& option) {
 }
 
 std::string UsageLine(const CommandNode& command) {
-  std::string line = "Usage: " + command.Path(" ") + (command.verbs.empty() ? "" : " VERB");
+  std::string line = "Usage: " + command.Path(" ") + (command.verbs.empty() ? "" : " COMMAND");
   for (const CommandArgument& argument : command.arguments) {
     line += argument.required ? " " + argument.name : " [" + argument.name + "]";
   }
@@ -78,7 +79,7 @@ std::string VerbSections(const CommandNode& command) {
   }
   std::string rows;
   for (const CommandNode& verb : left) rows += HelpRow(verb.name(), verb.description);
-  return sections + HelpSection(is_root ? "Other verbs" : "Verbs", rows);
+  return sections + HelpSection(is_root ? "Other commands" : "Commands", rows);
 }
 
 }  // namespace
@@ -98,7 +99,7 @@ std::string WrapHelp(std::string line, const std::string& text, size_t indent) {
 std::string HelpText(const CommandNode& command) {
   std::string text = WrapHelp("", command.description, 0) + UsageLine(command);
   for (const std::string& alias : command.aliases) {
-    text += fmt::format("'{}' is another name for '{}'.\n", alias, command.name());
+    text += fmt::format("'{}' is an alias for '{}'.\n", alias, command.name());
   }
   std::string arguments;
   for (const CommandArgument& argument : command.arguments) {
@@ -110,6 +111,9 @@ std::string HelpText(const CommandNode& command) {
   }
   text += VerbSections(command) + HelpSection("Arguments", arguments);
   text += HelpSection("Options", options);
+  std::string examples;
+  for (const std::string& line : ExamplesOf(command.Path(" "))) examples += "  $ " + line + "\n";
+  text += HelpSection("Examples", examples);
   if (command.footer.empty()) return text;
   text += "\n";
   const std::vector<std::string> lines = absl::StrSplit(command.footer, '\n');

@@ -33,7 +33,7 @@ int main(int argc, char** argv) {
   if (std::filesystem::path(argv[0]).filename() == "umount.fuse.cairn") {
     if (cairn::IsForUmount8(arguments)) {
       cairn::RunUmount8(arguments);
-      std::cerr << "umount cannot be started\n";
+      std::cerr << "cannot execute umount\n";
       return 1;
     }
     arguments = cairn::FromUmount8(arguments);

@@ -7,50 +7,51 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cli/command_tree.h"
+#include "cli/examples.h"
 #include "cli/verb.h"
 
 namespace cairn {
 namespace {
 
 constexpr char kMainPageSections[] = R"(.SH FINDING THE CLUSTER
-A verb takes the first of these that is given:
+Commands use the first of these that is set:
 \fB\-\-dir\fR, \fB\-\-cluster\fR, \fB$CAIRN_CLUSTER\fR,
 \fI/etc/cairn/client.toml\fR, the dev cluster in \fI$XDG_STATE_HOME/cairn/dev\fR.
 .SH JSON
-With \fB\-\-json\fR a verb answers in JSON; numbers of 64 bits are strings.
-A verb that fails before it has answered prints an object with the keys
-\fBerror\fR and \fBexit_code\fR, and the same cause on standard error.
+With \fB\-\-json\fR a command prints JSON; 64-bit integers are strings.
+A command that fails before producing output prints an object with the keys
+\fBerror\fR and \fBexit_code\fR, and the same message on standard error.
 .SH EXIT STATUS
 .TP
 0
 Success.
 .TP
 1
-A failure that has no code of its own.
+General failure.
 .TP
 2
-Wrong usage.
+Usage error.
 .TP
 3
-What was named does not exist.
+The specified object does not exist.
 .TP
 4
-Permission is denied.
+Permission denied.
 .TP
 5
-The cluster does not answer.
+The cluster is unreachable.
 .TP
 6
 Refused, because data would be at risk.
 .TP
 7
-Done only in part, or damage was found.
+Partial success, or corruption was found.
 .TP
 8
-The changes that were asked for are no longer kept.
+The requested changes are no longer retained.
 .TP
 9
-A condition has failed, and nothing was changed.
+A precondition failed, and nothing was changed.
 .TP
 10
 The outcome of a transaction is unknown.
@@ -69,8 +70,9 @@ Interrupted.
 // Escapes text so that roff takes none of it for a request and options can be pasted.
 std::string ManText(const std::string& text) {
   return (text.starts_with('.') ? "\\&" : "") +
-         absl::StrReplaceAll(text,
-                             {{"\\", "\\e"}, {"-", "\\-"}, {"'", "\\(aq"}, {"\n.", "\n\\&."}});
+         absl::StrReplaceAll(
+             text,
+             {{"\\", "\\e"}, {"-", "\\-"}, {"'", "\\(aq"}, {"~", "\\(ti"}, {"\n.", "\n\\&."}});
 }
 
 std::string ManSentence(const std::string& text) {
@@ -84,7 +86,7 @@ std::string ManOption(const CommandOption& option) {
 
 std::string ManSynopsis(const CommandNode& command) {
   std::string text = ".SH SYNOPSIS\n.B " + ManText(command.Path(" ")) + "\n";
-  if (!command.verbs.empty()) text += "\\fIVERB\\fR\n";
+  if (!command.verbs.empty()) text += "\\fICOMMAND\\fR\n";
   for (const CommandArgument& argument : command.arguments) {
     const std::string name = "\\fI" + ManText(argument.name) + "\\fR";
     text += argument.required ? name + "\n" : "[" + name + "]\n";
@@ -96,7 +98,7 @@ std::string ManSynopsis(const CommandNode& command) {
 }
 
 std::string ManLists(const CommandNode& command) {
-  std::string text = command.verbs.empty() ? "" : ".SH VERBS\n";
+  std::string text = command.verbs.empty() ? "" : ".SH COMMANDS\n";
   for (const CommandNode& verb : command.verbs) {
     text += fmt::format(".TP\n.B {}\n{}See\n.BR {} (1).\n", ManText(verb.name()),
                         ManSentence(verb.description), ManText(verb.Path("-")));
@@ -112,6 +114,11 @@ std::string ManLists(const CommandNode& command) {
   return text;
 }
 
+std::string ManExamples(const CommandNode& command) {
+  const std::string lines = absl::StrJoin(ExamplesOf(command.Path(" ")), "\n");
+  return ".SH EXAMPLES\n.EX\n" + ManText(lines) + "\n.EE\n";
+}
+
 // The page carries no date, so that two builds of one source are equal.
 std::string ManPageOf(const CommandNode& command) {
   const std::string name = ManText(command.Path("-"));
@@ -121,9 +128,9 @@ std::string ManPageOf(const CommandNode& command) {
   page += ManSynopsis(command) + ".SH DESCRIPTION\n" + ManSentence(command.description);
   if (!command.footer.empty()) page += ".PP\n" + ManSentence(command.footer);
   for (const std::string& alias : command.aliases) {
-    page += fmt::format(".PP\n\\fB{}\\fR is another name for this verb.\n", ManText(alias));
+    page += fmt::format(".PP\n\\fB{}\\fR is an alias for this command.\n", ManText(alias));
   }
-  page += ManLists(command);
+  page += ManLists(command) + ManExamples(command);
   return page + (command.words.size() == 1 ? kMainPageSections : ".SH SEE ALSO\n.BR cairn (1)\n");
 }
 
@@ -157,10 +164,10 @@ Result<ExitCode> WriteManual(const CommandNode& root, const ManualOptions& optio
 }  // namespace
 
 void AddManualVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("manual", "Writes the man pages of all verbs");
+  CLI::App& verb = *app.add_subcommand("manual", "Generate man pages for all commands");
   auto options = std::make_shared<ManualOptions>();
-  verb.add_option("directory", options->directory, "Where the pages go")->required();
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_option("directory", options->directory, "Output directory")->required();
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&app, &chosen, options] {
     chosen = [&app, options](const Console& console) {
       return WriteManual(DescribeCommand(app), *options, console);

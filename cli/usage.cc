@@ -54,18 +54,18 @@ std::string ExplainUnknown(const char* kind, const std::string& typed, const std
                            const CommandNode& command) {
   const std::string advice = meant.empty() ? "'" + command.Path(" ") + " --help' lists them"
                                            : "did you mean \"" + meant + "\"?";
-  return fmt::format("no {} \"{}\"; {}", kind, Printable(typed), advice);
+  return fmt::format("unknown {} \"{}\"; {}", kind, Printable(typed), advice);
 }
 
 std::string ExplainUnknownVerb(const CommandNode& command, const std::string& typed) {
   // Other systems use this word.
-  if (typed == "log") return ExplainUnknown("verb", typed, "cairn events", command);
+  if (typed == "log") return ExplainUnknown("command", typed, "cairn events", command);
   // The word may be right and lack its group, as in `cairn drain`.
   for (const CommandNode* below : AllCommands(command)) {
     if (below == &command || below->name() != typed) continue;
-    return ExplainUnknown("verb", typed, below->Path(" "), command);
+    return ExplainUnknown("command", typed, below->Path(" "), command);
   }
-  return ExplainUnknown("verb", typed, NearestName(typed, VerbNames(command)), command);
+  return ExplainUnknown("command", typed, NearestName(typed, VerbNames(command)), command);
 }
 
 std::string ExplainUnknownOption(const CommandNode& command, const std::string& word) {
@@ -87,13 +87,13 @@ CLI::Validator NumberOf(const std::string& what) {
   return {[what](const std::string& text) {
             return CLI::PositiveNumber(text).empty()
                        ? ""
-                       : fmt::format("\"{}\" is no {}", Printable(text), what);
+                       : fmt::format("invalid value '{}': expected a {}", Printable(text), what);
           },
           ""};
 }
 
 CLI::Validator ListedNumberOf(const std::string& thing, const std::string& listing_verb) {
-  return NumberOf(fmt::format("{} number; 'cairn {}' shows them", thing, listing_verb));
+  return NumberOf(fmt::format("valid {} number; see 'cairn {}'", thing, listing_verb));
 }
 
 CLI::Validator DurationAsNumber(std::chrono::seconds unit) {
@@ -137,7 +137,7 @@ std::string ExplainUsageError(const CLI::App& app, const CLI::ParseError& error)
     if (!unknown.empty() && !unknown[0].starts_with('-')) {
       return ExplainUnknownVerb(command, unknown[0]);
     }
-    return fmt::format("'{}' needs a verb first: {}", command.Path(" "),
+    return fmt::format("'{}' requires a command: {}", command.Path(" "),
                        fmt::join(VerbNames(command), ", "));
   }
   for (const std::string& word : unknown) {

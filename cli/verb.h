@@ -19,6 +19,9 @@ namespace cairn {
 
 using Action = std::function<Result<ExitCode>(const Console&)>;
 
+// Declares every command. Parsing then sets `chosen` and runs nothing.
+void AddVerbs(CLI::App& app, Action& chosen);
+
 // --dir, --cluster, --tls-dir and --json.
 void AddClusterOptions(CLI::App& verb, ClusterOptions& options);
 

@@ -5,9 +5,9 @@
 namespace cairn {
 
 void AddVersionVerb(CLI::App& app, Action& chosen) {
-  CLI::App& verb = *app.add_subcommand("version", "The version of this program");
+  CLI::App& verb = *app.add_subcommand("version", "Print the version");
   auto json = std::make_shared<bool>(false);
-  verb.add_flag("--json", *json, "Answer in JSON");
+  verb.add_flag("--json", *json, "Print JSON");
   verb.callback([&chosen, json] {
     chosen = [json](const Console& console) -> Result<ExitCode> {
       if (*json) {

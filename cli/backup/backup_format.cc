@@ -31,8 +31,8 @@ Result<std::string> BackupDecoder::Read(size_t size_bytes) {
   std::string bytes(size_bytes, '\0');
   in_.read(bytes.data(), static_cast<std::streamsize>(size_bytes));
   offset_ += static_cast<uint64_t>(in_.gcount());
-  if (in_.bad()) return Fail(ErrorCode::kIoError, "it cannot be read at byte {}", offset_);
-  if (!in_) return Fail(ErrorCode::kCorruption, "it is cut short after {} bytes", offset_);
+  if (in_.bad()) return Fail(ErrorCode::kIoError, "read error at byte {}", offset_);
+  if (!in_) return Fail(ErrorCode::kCorruption, "the backup is truncated after {} bytes", offset_);
   return bytes;
 }
 
@@ -40,10 +40,11 @@ Status BackupDecoder::ReadMagic() {
   const std::string magic = Read(kBackupMagic.size()).value_or("");
   if (magic == kBackupMagic) return OkStatus();
   if (magic.starts_with(kBackupMagic.substr(0, kBackupMagic.size() - 1))) {
-    return Status(ErrorCode::kUnimplemented, "it has a newer format; use a newer cairn");
+    return Status(ErrorCode::kUnimplemented,
+                  "the backup has a newer format; use a newer version of cairn");
   }
   return Status(ErrorCode::kCorruption,
-                "it is not a backup of metadata; if it is compressed, unpack it first");
+                "not a metadata backup; if the file is compressed, decompress it first");
 }
 
 bool BackupDecoder::TakeInOrder(const v1::SnapshotRecord& record, bool first) {
@@ -61,7 +62,7 @@ Result<v1::SnapshotRecord> BackupDecoder::Next() {
   const bool first = offset_ == 0;
   if (first) RETURN_IF_ERROR(ReadMagic());
   const auto damaged = [start = offset_] {
-    return Fail(ErrorCode::kCorruption, "the record at byte {} is damaged", start);
+    return Fail(ErrorCode::kCorruption, "the record at byte {} is corrupt", start);
   };
   ASSIGN_OR_RETURN(const std::string head, Read(sizeof(BackupFrame)));
   BackupFrame frame;
@@ -75,7 +76,8 @@ Result<v1::SnapshotRecord> BackupDecoder::Next() {
     return damaged();
   }
   if (record.has_end() && in_.peek() != std::istream::traits_type::eof()) {
-    return Fail(ErrorCode::kCorruption, "other data follows its end at byte {}", offset_);
+    return Fail(ErrorCode::kCorruption, "unexpected data after the end of the backup at byte {}",
+                offset_);
   }
   return record;
 }

@@ -58,9 +58,9 @@ std::string AbsentDisksText(const v1::CheckRestoreResponse& report) {
     names.push_back(fmt::format("{} on {}", disk.disk(), disk.host()));
   }
   return fmt::format(
-      "these disks have not joined: {}; restart their chunkservers, or name those that are gone "
-      "for good with --without. 'cairn meta backup check' then lists the files that lose data; "
-      "in a rebuild, run 'cairn meta rebuild' again instead",
+      "these disks have not joined: {}; restart their chunkservers, or exclude permanently lost "
+      "disks with --without. Then run 'cairn meta backup check' to list the files that lose data; "
+      "during a rebuild, run 'cairn meta rebuild' again instead",
       fmt::join(names, ", "));
 }
 
@@ -86,11 +86,12 @@ void PrintAffectedFiles(const v1::CheckRestoreResponse& report, const Console& c
     console.out << "MISSING and TRUNCATED chunks read as EIO. CHANGED chunks hold later writes.\n"
                    "UNVERIFIED chunks may be outdated or incomplete.\n";
   }
-  if (any_grown) console.out << "GROWN chunks hold bytes that were added later and are dropped.\n";
+  if (any_grown)
+    console.out << "GROWN chunks contain data appended later, which will be discarded.\n";
   if (report.unknown_files() > 0) {
     console.out << fmt::format(
-        "unknown files: {}; they were probably made later, and are lost. To salvage their chunks, "
-        "copy them before you accept.\n",
+        "unknown files: {}; they were probably created later and cannot be restored. To salvage "
+        "their chunks, copy them before you accept.\n",
         report.unknown_files());
   }
   console.out << fmt::format(
@@ -132,10 +133,11 @@ Status AdoptForRestore(AdminClient& client, Birth& birth, uint32_t cluster_versi
     }
     const auto& status = static_cast<const v1::GetStatusResponse&>(*answer.answer);
     if (!status.cluster_id().empty()) {
-      return Status::Error(ErrorCode::kWrongCluster,
-                           "the metaserver at {} holds cluster {}; a restore needs empty ones. If "
-                           "the backup is loaded already, go on with 'cairn meta backup check'",
-                           address, status.cluster_id());
+      return Status::Error(
+          ErrorCode::kWrongCluster,
+          "the metaserver at {} belongs to cluster {}; a restore requires empty metaservers. If "
+          "the backup is already loaded, continue with 'cairn meta backup check'",
+          address, status.cluster_id());
     }
     if (answer.says.max_cluster_version() < cluster_version) {
       return Status::Error(ErrorCode::kNotSupported,
@@ -264,8 +266,8 @@ Result<ExitCode> ConfirmRestore(const RestoreOptions& options, const Console& co
   if (report.absent_disks().empty()) {
     if (CountFilesToAccept(report) != options.accepted_files) {
       return Fail(ErrorCode::kNotEmpty,
-                  "affected files: {0}; read the list of 'cairn meta backup check', then "
-                  "confirm with --accept {0}",
+                  "affected files: {0}; review them with 'cairn meta backup check', then confirm "
+                  "with --accept {0}",
                   CountFilesToAccept(report));
     }
     ASSIGN_OR_RETURN(report, FetchRestoreReport(client, options, /*confirm=*/true, console));
@@ -286,7 +288,7 @@ Result<ExitCode> ConfirmRestore(const RestoreOptions& options, const Console& co
 void AddRestoreCheckOptions(CLI::App& verb, RestoreOptions& options) {
   AddClusterOptions(verb, options.cluster);
   verb.add_option("--without", options.without,
-                  "Disks that are gone for good, by number and separated by commas")
+                  "Exclude these permanently lost disks (comma-separated numbers)")
       ->delimiter(',');
 }
 
@@ -294,7 +296,7 @@ void AddRestoreCheckOptions(CLI::App& verb, RestoreOptions& options) {
 
 void AddBackupRestoreVerb(CLI::App& backup, Action& chosen) {
   CLI::App& verb = *backup.add_subcommand(
-      "restore", "Loads a backup into empty metaservers as a new cluster; changes no chunk");
+      "restore", "Load a backup into empty metaservers as a new cluster, without modifying chunks");
   auto options = std::make_shared<RestoreOptions>();
   options->cluster.tls_directory = "/etc/cairn/tls";
   verb.add_option("file", options->file, "The backup file")->required();
@@ -305,17 +307,17 @@ void AddBackupRestoreVerb(CLI::App& backup, Action& chosen) {
       ->check(CLI::Range(0, 86400))
       ->capture_default_str();
   verb.add_option("--tls-dir", options->cluster.tls_directory,
-                  "Holds ca.crt, admin.crt and admin.key")
+                  "Directory containing ca.crt, admin.crt and admin.key")
       ->capture_default_str();
-  verb.add_flag("--json", options->cluster.json, "Answer in JSON");
+  verb.add_flag("--json", options->cluster.json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RestoreBackup(*options, console); };
   });
 }
 
 void AddBackupCheckVerb(CLI::App& backup, Action& chosen) {
-  CLI::App& verb = *backup.add_subcommand(
-      "check", "After a restore, lists the files whose chunks are gone or have changed");
+  CLI::App& verb =
+      *backup.add_subcommand("check", "List files with missing or changed chunks after a restore");
   auto options = std::make_shared<RestoreOptions>();
   AddRestoreCheckOptions(verb, *options);
   verb.callback([&chosen, options] {
@@ -325,11 +327,11 @@ void AddBackupCheckVerb(CLI::App& backup, Action& chosen) {
 
 void AddBackupConfirmVerb(CLI::App& backup, Action& chosen) {
   CLI::App& verb = *backup.add_subcommand(
-      "confirm", "Hands the disks over to a restored cluster for good and puts it into service");
+      "confirm", "Permanently assign the disks to a restored cluster and put it into service");
   auto options = std::make_shared<RestoreOptions>();
   AddRestoreCheckOptions(verb, *options);
   verb.add_option("--accept", options->accepted_files,
-                  "The number of affected files that 'check' lists; any other is refused");
+                  "Accept this many affected files; must match the count from 'check'");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ConfirmRestore(*options, console); };
   });

@@ -30,7 +30,7 @@ Status CheckSaveTarget(const std::string& path) {
   std::error_code ignored;
   const auto status = std::filesystem::symlink_status(path, ignored);
   if (path.empty() || path == "-") {
-    return Status(ErrorCode::kInvalidArgument, "give the name of a file to save the backup in");
+    return Status(ErrorCode::kInvalidArgument, "specify a file name for the backup");
   }
   if (!std::filesystem::exists(status)) return OkStatus();
   if (std::filesystem::is_regular_file(status)) {
@@ -75,7 +75,8 @@ Status FetchBackupInto(AdminClient& client, File& file, const Interruption& inte
     }
     const Status fetched = client.CallLeader("SaveSnapshot", request, response, deadline);
     if (fetched.code() == ErrorCode::kUnimplemented) {
-      return Status(fetched.code(), "the leading metaserver is too old to save a backup");
+      return Status(fetched.code(),
+                    "the metaserver leader is too old to save a backup; upgrade it");
     }
     RETURN_IF_ERROR(fetched);
     if (!response.has_record()) continue;
@@ -142,11 +143,10 @@ Result<ExitCode> VerifyBackup(const BackupFileOptions& options, const Console& c
 }  // namespace
 
 void AddBackupSaveVerb(CLI::App& backup, Action& chosen) {
-  CLI::App& verb = *backup.add_subcommand(
-      "save", "Saves the metadata of a running cluster, as of one moment, to a file");
+  CLI::App& verb =
+      *backup.add_subcommand("save", "Save a point-in-time metadata backup of a running cluster");
   auto options = std::make_shared<BackupFileOptions>();
-  verb.add_option("file", options->file, "Where to save it; an older backup there is replaced")
-      ->required();
+  verb.add_option("file", options->file, "Output file; an existing backup is replaced")->required();
   AddClusterOptions(verb, options->cluster);
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return SaveBackup(*options, console); };
@@ -155,10 +155,10 @@ void AddBackupSaveVerb(CLI::App& backup, Action& chosen) {
 
 void AddBackupVerifyVerb(CLI::App& backup, Action& chosen) {
   CLI::App& verb = *backup.add_subcommand(
-      "verify", "Checks a backup file against its checksums and describes it; needs no cluster");
+      "verify", "Verify the checksums of a backup file offline and print a summary");
   auto options = std::make_shared<BackupFileOptions>();
   verb.add_option("file", options->file, "The backup file")->required();
-  verb.add_flag("--json", options->cluster.json, "Answer in JSON");
+  verb.add_flag("--json", options->cluster.json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return VerifyBackup(*options, console); };
   });

@@ -62,7 +62,7 @@ Result<int> AwaitExport(pid_t child, const Interruption& interruption, ProgressR
   ::kill(child, SIGKILL);
   WaitUntil(Deadline::After(kExportEndTime), has_ended);
   if (interrupted) return Fail(ErrorCode::kCancelled, "interrupted; run the command again");
-  return Fail(ErrorCode::kIoError, "the directory was not read within {} hours",
+  return Fail(ErrorCode::kIoError, "reading the data directory timed out after {} hours",
               kExportTime.count());
 }
 
@@ -88,7 +88,7 @@ Status ExplainExport(int status, const std::string& scratch) {
   while (errors.ends_with('\n')) errors.pop_back();
   const size_t name = errors.rfind(kName);
   if (name == std::string::npos) {
-    return Status::Error(ErrorCode::kIoError, "cairn-metaserver --export has failed: {}", errors);
+    return Status::Error(ErrorCode::kIoError, "cairn-metaserver --export failed: {}", errors);
   }
   return Status(ErrorOfExport(status), errors.substr(name + kName.size()));
 }
@@ -140,7 +140,7 @@ Status ExportedDirectory::Read(
   for (uint64_t position = 0;; ++position) {
     v1::SnapshotRecord record;
     if (!google::protobuf::util::ParseDelimitedFromZeroCopyStream(&record, &in, nullptr)) {
-      return Status(ErrorCode::kIoError, "the backup in $TMPDIR cannot be read back");
+      return Status(ErrorCode::kIoError, "cannot read the temporary backup in $TMPDIR");
     }
     RETURN_IF_ERROR(visit(position, record));
     if (record.has_end()) return OkStatus();

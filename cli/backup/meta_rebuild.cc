@@ -33,11 +33,11 @@ std::string DescribeOrigin(const std::string& directory, const v1::SnapshotHeade
       state.applied_index(), CountText(state.inode_count(), "inode"),
       header.has_time() ? LocalTime(header.time().seconds()) : "at an unknown time");
   if (!header.origin().damage().empty()) {
-    text += fmt::format("it is damaged, and is used only up to that entry: {}\n",
+    text += fmt::format("the directory is corrupt and is used only up to that entry: {}\n",
                         header.origin().damage());
   }
   if (header.origin().unapplied_entries() > 0) {
-    text += fmt::format("entries that were only in its log, and are taken as committed: {}\n",
+    text += fmt::format("unapplied log entries treated as committed: {}\n",
                         header.origin().unapplied_entries());
   }
   return text;
@@ -64,7 +64,7 @@ Result<ExitCode> DescribeDirectory(const RebuildOptions& options, const Console&
     PrintJson({{"source", OriginJson(options.directory, source.header())}}, console);
   } else {
     console.out << DescribeOrigin(options.directory, source.header())
-                << "of several directories, take the one with the highest term, and then the "
+                << "if you have several directories, use the one with the highest term, then the "
                    "highest entry\nnext: the same command with --meta\n";
   }
   return ExitCode::kOk;
@@ -75,9 +75,9 @@ Status CheckNoOldMemberRuns(const Survey& survey, const std::string& old_cluster
   for (const MemberAnswer& answer : survey) {
     if (answer.says.cluster_id() != old_cluster) continue;
     return Status::Error(ErrorCode::kBusy,
-                         "metaserver {} of the old cluster still runs at {}. If a majority can be "
-                         "started, no rebuild is needed. Otherwise stop it, move its directory "
-                         "away, and rebuild from the newest directory",
+                         "metaserver {} of the old cluster is still running at {}. If you can "
+                         "restore quorum, no rebuild is needed. Otherwise stop it, move its "
+                         "directory aside, and rebuild from the newest directory",
                          answer.says.server(), answer.address.ToString());
   }
   return OkStatus();
@@ -150,11 +150,11 @@ void Rebuild::PrintLosses(const v1::CheckRestoreResponse& report) const {
   if (options_.restore.cluster.json) return;
   PrintAffectedFiles(report, console_);
   if (source_.header().origin().members_size() < 2) return;
-  Say(fmt::format(
-      "Whatever the other metaservers committed after entry {} is missing. The disks cannot show "
-      "all of it:\nnot changes of names, attributes and small files, nor appends within a file's "
-      "last 4 KiB.\n",
-      source_.header().state().applied_index()));
+  Say(
+      fmt::format("Changes that other metaservers committed after entry {} are missing. The disk "
+                  "check cannot detect\nlost changes to names, attributes and small files, or "
+                  "appends within a file's last 4 KiB.\n",
+                  source_.header().state().applied_index()));
   if (!options_.restore.without.empty()) {
     Say(
         fmt::format("Overwrites and new files that only reached disks {} are lost, and are not "
@@ -162,8 +162,8 @@ void Rebuild::PrintLosses(const v1::CheckRestoreResponse& report) const {
                     fmt::join(options_.restore.without, ",")));
   }
   if (!KeepsAnOldAddress()) {
-    Say("The new group has none of the old addresses, so old metaservers cannot learn of it. Make "
-        "sure that they stay off.\n");
+    Say("The new group uses none of the old addresses, so it cannot fence the old metaservers. "
+        "Make sure that they remain stopped.\n");
   }
 }
 
@@ -181,9 +181,8 @@ void Rebuild::RetireDirectory() const {
   const Status marked = MarkRetired(PosixFiles(), options_.directory, birth_.cluster_id);
   if (marked.ok()) return;
   console_.err << fmt::format(
-      "cairn: {} cannot be marked as retired, so never start a metaserver "
-      "on it: {}\n",
-      options_.directory, marked.message());
+      "cairn: cannot mark {} as retired; never start a metaserver on it: {}\n", options_.directory,
+      marked.message());
 }
 
 void Rebuild::PrintOutcome(const v1::CheckRestoreResponse& report, bool confirmed) const {
@@ -212,7 +211,7 @@ Result<ExitCode> Rebuild::CompareAndConfirm() {
   }
   if (*options_.accepted_files != count) {
     return Fail(ErrorCode::kNotEmpty,
-                "affected and unknown files: {0}; read the list, then go on with --accept {0}",
+                "affected and unknown files: {0}; review the list, then continue with --accept {0}",
                 count);
   }
   // The mark comes first, or an interruption would leave the old group complete.
@@ -234,10 +233,9 @@ Result<ExitCode> Rebuild::Run(const Survey& survey) {
   const bool is_replaced = std::ranges::count(best.says.replaced_clusters(), old_cluster()) > 0;
   if (loaded.code() == ErrorCode::kWrongCluster && is_replaced) {
     RetireDirectory();
-    Say(
-        fmt::format("cluster {} has taken over the disks already, so nothing is loaded; this "
-                    "directory is retired\n",
-                    birth_.cluster_id));
+    Say(fmt::format(
+        "cluster {} already owns the disks, so nothing was loaded; this directory is retired\n",
+        birth_.cluster_id));
     PrintOutcome({}, /*confirmed=*/true);
     return ExitCode::kOk;
   }
@@ -278,20 +276,21 @@ Result<ExitCode> RebuildGroup(const RebuildOptions& options, const Console& cons
 
 void AddMetaRebuildVerb(CLI::App& meta, Action& chosen) {
   CLI::App& verb = *meta.add_subcommand(
-      "rebuild", "Makes a new group of metaservers from the directory of one stopped metaserver");
+      "rebuild", "Rebuild the metaserver group from the data directory of one stopped metaserver");
   auto options = std::make_shared<RebuildOptions>();
   RestoreOptions& restore = options->restore;
   restore.cluster.tls_directory = "/etc/cairn/tls";
   verb.add_option("directory", options->directory, "The data directory, on this host")->required();
-  CLI::Option* group = verb.add_option(
-      "--meta", restore.meta,
-      "The empty metaservers: HOST[:FRAMES_PORT[/GRPC_PORT]],...; without it, the directory is "
-      "only described");
-  verb.add_option("--accept", options->accepted_files,
-                  "Finish for good, if this is the number of affected and unknown files")
+  CLI::Option* group =
+      verb.add_option("--meta", restore.meta,
+                      "Empty metaservers to load: HOST[:FRAMES_PORT[/GRPC_PORT]],...; if omitted, "
+                      "only describe the directory");
+  verb.add_option(
+          "--accept", options->accepted_files,
+          "Complete the rebuild irreversibly; must match the number of affected and unknown files")
       ->needs(group);
   verb.add_option("--without", restore.without,
-                  "Disks that are gone for good, by number and separated by commas")
+                  "Exclude these permanently lost disks (comma-separated numbers)")
       ->delimiter(',')
       ->needs(group);
   verb.add_option("--timeout", restore.wait_seconds, "Seconds to wait for the chunkservers")
@@ -299,9 +298,9 @@ void AddMetaRebuildVerb(CLI::App& meta, Action& chosen) {
       ->check(CLI::Range(0, 86400))
       ->capture_default_str();
   verb.add_option("--tls-dir", restore.cluster.tls_directory,
-                  "Holds ca.crt, admin.crt and admin.key")
+                  "Directory containing ca.crt, admin.crt and admin.key")
       ->capture_default_str();
-  verb.add_flag("--json", restore.cluster.json, "Answer in JSON");
+  verb.add_flag("--json", restore.cluster.json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RebuildGroup(*options, console); };
   });

@@ -12,8 +12,9 @@ Result<Fleet> FetchFleet(const ClusterOptions& options) {
   ASSIGN_OR_RETURN(fleet.led,
                    AskCluster(options, "GetStatus", v1::GetStatusRequest(), fleet.status));
   if (fleet.led || !fleet.status.chunkservers().empty()) return fleet;
-  return Fail(ErrorCode::kUnavailable,
-              "no leader answers here, and only a leader hears the chunkservers");
+  return Fail(
+      ErrorCode::kUnavailable,
+      "chunkserver status is unavailable: no metaserver leader is reachable; see 'cairn health'");
 }
 
 uint32_t ChunkserverOf(const v1::ChunkserverStatus& disk) {

@@ -4,8 +4,8 @@
 namespace cairn {
 
 void AddDiskDrainVerb(CLI::App& disk, Action& chosen) {
-  CLI::App& verb = *disk.add_subcommand(
-      "drain", "Moves all copies from one disk to others; 'undrain' stops it");
+  CLI::App& verb =
+      *disk.add_subcommand("drain", "Move all replicas off a disk; cancel with 'undrain'");
   auto options = std::make_shared<DrainOptions>();
   AddDrainOptions(verb, *options);
   AddDiskArgument(verb, options->target);

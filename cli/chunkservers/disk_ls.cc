@@ -21,7 +21,7 @@ Result<ExitCode> ListDisks(const ClusterOptions& options, const Console& console
 }  // namespace
 
 void AddDiskLsVerb(CLI::App& disk, Action& chosen) {
-  CLI::App& verb = *disk.add_subcommand("ls", "Where each disk is, how full, and what it lost");
+  CLI::App& verb = *disk.add_subcommand("ls", "List disks with their location, usage and errors");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
   verb.callback([&chosen, options] {

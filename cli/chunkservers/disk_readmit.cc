@@ -22,14 +22,14 @@ void PrintReadmission(const Readmission& done, const Console& console) {
     console.out << "the directory is not marked as failed\n";
     return;
   }
-  console.out << ReadText(done) << " without an error; the mark is gone\n";
+  console.out << ReadText(done) << " without errors; the failure marker was removed\n";
   if (done.disk.role == kMetaserverRole) {
     console.out << "start the metaserver again\n";
     return;
   }
   console.out << fmt::format(
-      "a running chunkserver takes the disk back within seconds; start one that has stopped\n"
-      "then 'cairn scrub start --server {}' verifies all its checksums\n",
+      "a running chunkserver readmits the disk within seconds; start the chunkserver if it is "
+      "stopped\nthen run 'cairn scrub start --server {}' to verify all checksums\n",
       done.disk.identity.server);
 }
 
@@ -56,12 +56,12 @@ Result<ExitCode> ReadmitDisk(const ReadmitOptions& options, const Console& conso
 }  // namespace
 
 void AddDiskReadmitVerb(CLI::App& disk, Action& chosen) {
-  CLI::App& verb = *disk.add_subcommand(
-      "readmit", "On its host: checks a disk that is marked as failed, and takes it back");
+  CLI::App& verb =
+      *disk.add_subcommand("readmit", "Check a failed disk on this host and return it to service");
   auto options = std::make_shared<ReadmitOptions>();
   verb.add_option("directory", options->directory, "The server's data directory on that disk")
       ->required();
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ReadmitDisk(*options, console); };
   });

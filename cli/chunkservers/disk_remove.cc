@@ -5,12 +5,12 @@ namespace cairn {
 
 void AddDiskRemoveVerb(CLI::App& disk, Action& chosen) {
   CLI::App& verb = *disk.add_subcommand(
-      "remove", "Forgets one disk; refused while it keeps copies that are needed");
+      "remove", "Remove a disk from the cluster, unless it holds needed replicas");
   auto removal = std::make_shared<Removal>();
   AddClusterOptions(verb, removal->cluster);
   AddDiskArgument(verb, removal->target);
   AddRemovalOptions(verb, *removal);
-  removal->hint = "take it out of chunkserver.toml";
+  removal->hint = "remove it from chunkserver.toml";
   verb.callback([&chosen, removal] {
     chosen = [removal](const Console& console) { return RemoveDisks(*removal, console); };
   });

@@ -4,8 +4,8 @@
 namespace cairn {
 
 void AddDiskUndrainVerb(CLI::App& disk, Action& chosen) {
-  CLI::App& verb = *disk.add_subcommand(
-      "undrain", "Takes one disk back into service: ends a drain or a maintenance");
+  CLI::App& verb =
+      *disk.add_subcommand("undrain", "Return a disk to service after a drain or maintenance");
   auto options = std::make_shared<ClusterOptions>();
   auto target = std::make_shared<DiskTarget>();
   AddClusterOptions(verb, *options);

@@ -58,13 +58,13 @@ Result<DrainLook> LookAtDrain(AdminClient& client, const DiskIds& disks) {
 }
 
 std::string DrainText(const DiskTarget& target, const DrainLook& look) {
-  if (!look.known) return target.name() + ": no leader answers";
+  if (!look.known) return target.name() + ": no leader is reachable";
   std::string text =
-      fmt::format("{}: {} left on it", target.name(), CountText(look.groups, "group"));
+      fmt::format("{}: {} remaining", target.name(), CountText(look.groups, "group"));
   const v1::RepairRecord& repair = look.repair.repair();
   if (IsUnderWay(repair)) text += "; " + ProgressBar(repair) + ", " + PaceText(repair);
   const std::string why = WhyNothingMoves(look.repair);
-  return why.empty() ? text : text + "; nothing moves: " + why;
+  return why.empty() ? text : text + "; stalled: " + why;
 }
 
 Json DrainJson(const DiskTarget& target, const DrainLook& look) {
@@ -82,7 +82,7 @@ Status CheckStillDraining(const DiskTarget& target, const DrainLook& look) {
   if (!look.known) return OkStatus();
   if (!look.listed) return Status::Error(ErrorCode::kNotFound, "there is no {}", target.name());
   if (look.draining) return OkStatus();
-  return Status::Error(ErrorCode::kNoData, "{} is not draining any more", target.name());
+  return Status::Error(ErrorCode::kNoData, "{} is no longer draining", target.name());
 }
 
 Result<ExitCode> TellEmpty(const DrainOptions& options, const DrainLook& look,
@@ -117,11 +117,11 @@ Result<ExitCode> AwaitEmpty(AdminClient& client, const DrainOptions& options,
     const std::string text = DrainText(options.target, look);
     progress.Show(json ? JsonText(DrainJson(options.target, look)) : text);
     if (deadline.Passed()) {
-      return Fail(ErrorCode::kDeadlineExceeded, "{}; the drain goes on", text);
+      return Fail(ErrorCode::kDeadlineExceeded, "{}; the drain continues", text);
     }
     if (!console.out.good()) return ExitCode::kFailed;  // nobody reads on
   } while (!interruption.Rest(std::min(kDrainLook, deadline.Left())));
-  return Fail(ErrorCode::kCancelled, "interrupted; the drain of {} goes on",
+  return Fail(ErrorCode::kCancelled, "interrupted; the drain of {} continues",
               options.target.name());
 }
 
@@ -146,8 +146,9 @@ Result<ExitCode> Drain(const DrainOptions& options, const Console& console) {
 
 void AddDrainOptions(CLI::App& verb, DrainOptions& options) {
   AddClusterOptions(verb, options.cluster);
-  CLI::Option* wait = verb.add_flag("--wait", options.wait, "Until it is empty, with progress");
-  verb.add_option("--timeout", options.timeout_s, "Seconds to wait; as long as it takes otherwise")
+  CLI::Option* wait =
+      verb.add_flag("--wait", options.wait, "Show progress and wait until the drain completes");
+  verb.add_option("--timeout", options.timeout_s, "Seconds to wait (default: no limit)")
       ->transform(DurationAsNumber())
       ->needs(wait)
       ->check(CLI::Range(1, 31536000));

@@ -25,7 +25,8 @@ Status WriteAndReadBack(FileSystem& files, const std::string& path) {
   file->DropCached(0, written.size());
   ASSIGN_OR_RETURN(const std::string read, LoadFile(files, path));
   if (read == written) return OkStatus();
-  return Status::Error(ErrorCode::kCorruption, "{} reads back differently", path);
+  return Status::Error(ErrorCode::kCorruption, "write test failed: {} returned different data",
+                       path);
 }
 
 Status CheckWrites(FileSystem& files, const std::string& directory) {
@@ -80,7 +81,7 @@ Result<Readmission> Readmit(FileSystem& files, const std::string& directory,
                             const std::function<void(const Readmission&)>& progress) {
   if (!files.Exists(directory + "/identity")) {
     return Fail(ErrorCode::kNotFound,
-                "{} is not the data directory of a server: it has no file 'identity'", directory);
+                "{} is not a server data directory: the 'identity' file is missing", directory);
   }
   Readmission done;
   ASSIGN_OR_RETURN(done.disk, LoadIdentityFile(files, directory));
@@ -91,7 +92,7 @@ Result<Readmission> Readmit(FileSystem& files, const std::string& directory,
   if (checked.ok()) checked = CheckWrites(files, directory);
   if (checked.ok()) checked = CheckReads(files, directory, done, progress);
   if (!checked.ok()) {
-    return Fail(checked.code(), "{} stays marked as failed: {}", directory, checked.message());
+    return Fail(checked.code(), "{} remains marked as failed: {}", directory, checked.message());
   }
   RETURN_IF_ERROR(ClearMarkForOwner(files, directory));
   return done;

@@ -11,7 +11,7 @@ namespace {
 
 constexpr Duration kRefusalSearchTime = std::chrono::seconds(10);
 constexpr char kNothingIsLost[] =
-    "nothing would be lost: other disks that are up have all its data";
+    "nothing would be lost: all its data is replicated on other online disks";
 
 // The walk misses a file that is moved meanwhile, or open and unlinked, so the groups count too.
 bool MayLoseFiles(const v1::FileSearch& search) {
@@ -62,7 +62,7 @@ std::string FetchLossText(AdminClient& client, uint32_t disk, bool json, const C
       client, {.without_disks = {disk}, .patience = kRefusalSearchTime}, json, console);
   if (!search) {
     if (search.error().code() == ErrorCode::kUnimplemented) return "";
-    return "\nthe files could not be named: " + search.error().message();
+    return "\ncannot list the affected files: " + search.error().message();
   }
   if (!MayLoseFiles(*search)) return std::string("\n") + kNothingIsLost;
   const std::string lister = fmt::format("cairn disk remove {} --dry-run", disk);

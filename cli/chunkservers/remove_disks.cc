@@ -32,7 +32,7 @@ Status CheckGivenUp(const std::vector<v1::ChunkserverStatus>& disks, const Remov
   if (removal.give_up_groups == 0 || disks.size() == 1) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument,
                        "{0} has {1} disks: 'cairn server remove {2} --dry-run' lists what would be "
-                       "lost. Give up what each disk alone has with 'cairn disk remove'",
+                       "lost. Accept the loss for each disk separately with 'cairn disk remove'",
                        removal.target.name(), disks.size(), removal.target.id);
 }
 
@@ -64,16 +64,16 @@ void PrintLoss(const v1::RemoveServerResponse& removed, const Console& console) 
                 << " lost: 'cairn fsck' lists the files\n";
   }
   if (removed.doubted_groups() > 0) {
-    console.out << CountText(removed.doubted_groups(), "placement group goes on once its",
-                             "placement groups go on once their")
-                << " other copies are back\n";
+    console.out << CountText(removed.doubted_groups(), "placement group resumes once its",
+                             "placement groups resume once their")
+                << " other replicas are online\n";
   }
 }
 }  // namespace
 
 void AddRemovalOptions(CLI::App& verb, Removal& removal) {
   verb.add_option("--give-up", removal.give_up_groups,
-                  "Also if this many placement groups may be on no other server; see --dry-run")
+                  "Accept the possible loss of this many placement groups; see --dry-run")
       ->type_name("GROUPS");
   verb.add_flag("--dry-run", removal.dry_run,
                 "Only list the files that would be lost; exit with 6 if there are any");
@@ -95,7 +95,7 @@ Result<ExitCode> RemoveDisks(const Removal& removal, const Console& console) {
               console);
   }
   if (removal.cluster.json) return ExitCode::kOk;
-  console.out << removal.target.name() << " is out of the cluster; " << removal.hint << "\n";
+  console.out << removal.target.name() << " was removed from the cluster; " << removal.hint << "\n";
   PrintLoss(removed, console);
   return ExitCode::kOk;
 }

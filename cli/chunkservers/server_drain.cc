@@ -5,8 +5,8 @@
 namespace cairn {
 
 void AddServerDrainVerb(CLI::App& server, Action& chosen) {
-  CLI::App& verb = *server.add_subcommand(
-      "drain", "Moves all copies from a chunkserver to others; 'undrain' stops it");
+  CLI::App& verb =
+      *server.add_subcommand("drain", "Move all replicas off a chunkserver; cancel with 'undrain'");
   auto options = std::make_shared<DrainOptions>();
   AddDrainOptions(verb, *options);
   AddServerArgument(verb, options->target);

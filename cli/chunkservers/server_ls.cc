@@ -46,7 +46,7 @@ Result<ExitCode> ListServers(const ClusterOptions& options, const Console& conso
 }  // namespace
 
 void AddServerLsVerb(CLI::App& server, Action& chosen) {
-  CLI::App& verb = *server.add_subcommand("ls", "One line for each chunkserver");
+  CLI::App& verb = *server.add_subcommand("ls", "List chunkservers");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
   verb.callback([&chosen, options] {

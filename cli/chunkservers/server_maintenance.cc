@@ -18,7 +18,8 @@ struct MaintenanceOptions {
 Result<std::chrono::seconds> ParseMaintenance(const std::string& text) {
   ASSIGN_OR_RETURN(const std::chrono::seconds time, ParseDuration(text));
   if (time.count() > 0 && time <= kLongestMaintenance) return time;
-  return Fail(ErrorCode::kInvalidArgument, "--for {}: a maintenance takes 1s to 30d", text);
+  return Fail(ErrorCode::kInvalidArgument, "--for {}: the duration must be between 1s and 30d",
+              text);
 }
 
 Result<ExitCode> Maintain(const MaintenanceOptions& options, const Console& console) {
@@ -35,11 +36,13 @@ Result<ExitCode> Maintain(const MaintenanceOptions& options, const Console& cons
 
 void AddServerMaintenanceVerb(CLI::App& server, Action& chosen) {
   CLI::App& verb = *server.add_subcommand(
-      "maintenance", "For a time, a chunkserver's copies are not made anew elsewhere");
+      "maintenance", "Suspend re-replication of a chunkserver's data during planned downtime");
   auto options = std::make_shared<MaintenanceOptions>();
   AddClusterOptions(verb, options->cluster);
   AddServerArgument(verb, options->server);
-  verb.add_option("--for", options->time, "How long: 90s, 30m, 2h, 1d; at most 30d")->required();
+  verb.add_option("--for", options->time,
+                  "Maintenance duration, up to 30d (examples: 90s, 30m, 2h, 1d)")
+      ->required();
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) -> Result<ExitCode> {
       ASSIGN_OR_RETURN(options->server.id,

@@ -6,12 +6,12 @@ namespace cairn {
 
 void AddServerRemoveVerb(CLI::App& server, Action& chosen) {
   CLI::App& verb = *server.add_subcommand(
-      "remove", "Forgets a chunkserver; refused while it keeps copies that are needed");
+      "remove", "Remove a chunkserver from the cluster, unless it holds needed replicas");
   auto removal = std::make_shared<Removal>();
   AddClusterOptions(verb, removal->cluster);
   AddServerArgument(verb, removal->target);
   AddRemovalOptions(verb, *removal);
-  removal->hint = "its process may be stopped";
+  removal->hint = "you can now stop its process";
   verb.callback([&chosen, removal] {
     chosen = [removal](const Console& console) -> Result<ExitCode> {
       ASSIGN_OR_RETURN(removal->target.id,

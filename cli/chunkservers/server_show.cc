@@ -66,7 +66,7 @@ Result<ExitCode> ShowServer(const ShowOptions& options, const Console& console) 
 }  // namespace
 
 void AddServerShowVerb(CLI::App& server, Action& chosen) {
-  CLI::App& verb = *server.add_subcommand("show", "All that is known of one chunkserver");
+  CLI::App& verb = *server.add_subcommand("show", "Show details of a chunkserver");
   auto options = std::make_shared<ShowOptions>();
   AddClusterOptions(verb, options->cluster);
   AddServerArgument(verb, options->server);

@@ -6,7 +6,7 @@ namespace cairn {
 
 void AddServerUndrainVerb(CLI::App& server, Action& chosen) {
   CLI::App& verb = *server.add_subcommand(
-      "undrain", "Takes a chunkserver back into service: ends a drain or a maintenance");
+      "undrain", "Return a chunkserver to service after a drain or maintenance");
   auto options = std::make_shared<ClusterOptions>();
   auto target = std::make_shared<DiskTarget>();
   AddClusterOptions(verb, *options);

@@ -38,9 +38,10 @@ Status AdminClient::ExplainSilence(const Survey& survey) const {
   // Somebody may also have written a client.toml by hand and named its directory.
   const bool is_dev_cluster = !directory_.empty() && MayExist(directory_ + "/cluster.toml");
   if (!is_dev_cluster || !NobodyListens(survey)) return NobodyAnswers(survey);
-  return Status::Error(ErrorCode::kUnavailable,
-                       "no metaserver answers: the dev cluster is down; 'cairn dev up{}' starts it",
-                       DirOption(directory_, LookupEnvironment::OfProcess()));
+  return Status::Error(
+      ErrorCode::kUnavailable,
+      "no metaserver is reachable: the dev cluster is down; start it with 'cairn dev up{}'",
+      DirOption(directory_, LookupEnvironment::OfProcess()));
 }
 
 GrpcChannel& AdminClient::ChannelTo(const Address& address) {
@@ -96,14 +97,14 @@ Status AdminClient::CallLeader(const std::string& method, const google::protobuf
       } else {
         if (!IsTransient(status.code())) return status;
         repeated_ = repeated_ || status.code() != ErrorCode::kNotLeader;
-        last = Status::Error(ErrorCode::kUnavailable, "no metaserver leads; {}: {}",
+        last = Status::Error(ErrorCode::kUnavailable, "no metaserver leader; {}: {}",
                              leader_->ToString(), status);
         leader_.reset();
       }
     }
     if (deadline.Left() <= kRest) {
-      return last.value_or(Status(ErrorCode::kUnavailable,
-                                  "no metaserver leads; 'cairn health' says what to do"));
+      return last.value_or(
+          Status(ErrorCode::kUnavailable, "no metaserver leader; see 'cairn health'"));
     }
     std::this_thread::sleep_for(kRest);
   }

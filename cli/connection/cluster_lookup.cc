@@ -58,9 +58,10 @@ Result<ClusterAccess> FromDirectory(const std::string& directory, CertificateUse
 Status CheckTcp(const std::vector<Address>& metaservers, const std::string& where) {
   for (const Address& address : metaservers) {
     if (address.unix_path.empty()) continue;
-    return Status::Error(ErrorCode::kInvalidArgument,
-                         "{}: {} is a socket; metaservers are named by HOST[:PORT] of their gRPC",
-                         where, address.ToString());
+    return Status::Error(
+        ErrorCode::kInvalidArgument,
+        "{}: {} is a socket; specify each metaserver's gRPC address as HOST[:PORT]", where,
+        address.ToString());
   }
   return OkStatus();
 }
@@ -90,8 +91,8 @@ Result<ClusterAccess> FindAny(const ClusterOptions& options, const LookupEnviron
     return FromDirectory(environment.default_directory, options.use);
   }
   return Fail(ErrorCode::kNotFound,
-              "no cluster: give --dir or --cluster, set CAIRN_CLUSTER, write {}, or start one with "
-              "'cairn dev up'",
+              "no cluster configured: use --dir or --cluster, set CAIRN_CLUSTER, create {}, or "
+              "start a cluster with 'cairn dev up'",
               environment.client_config);
 }
 }  // namespace
@@ -141,7 +142,7 @@ Result<ClusterAccess> FindCluster(const ClusterOptions& options,
   }
   if (access.tls.empty()) {
     return Fail(ErrorCode::kInvalidArgument,
-                "no certificates in {}/tls: make them with 'cairn tls issue', give --tls-dir, or "
+                "no certificates in {}/tls: create them with 'cairn tls issue', use --tls-dir, or "
                 "set [tls] ca, certificate and key in {}",
                 ConfigDirectoryOf(environment.client_config), environment.client_config);
   }
@@ -155,7 +156,8 @@ bool MayExist(const std::string& file) {
 
 Status AdviseSudo(const Status& failure) {
   if (failure.code() != ErrorCode::kAccessDenied || ::geteuid() == 0) return failure;
-  return Status::Error(failure.code(), "this needs an administrator's certificate; use sudo ({})",
+  return Status::Error(failure.code(),
+                       "this command requires an administrator's certificate; use sudo ({})",
                        failure.message());
 }
 
@@ -167,7 +169,9 @@ std::string DirOption(const std::string& directory, const LookupEnvironment& env
 Result<std::string> DevDirectory(const std::string& directory,
                                  const LookupEnvironment& environment) {
   const std::string& chosen = directory.empty() ? environment.default_directory : directory;
-  if (chosen.empty()) return Fail(ErrorCode::kInvalidArgument, "no directory: give --dir");
+  if (chosen.empty())
+    return Fail(ErrorCode::kInvalidArgument,
+                "cannot determine the dev cluster directory; specify --dir");
   std::error_code error;
   const auto absolute = std::filesystem::weakly_canonical(std::filesystem::absolute(chosen), error);
   if (error == std::errc::permission_denied) return Fail(Status::FromErrno(error.value(), chosen));

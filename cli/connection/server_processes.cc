@@ -62,9 +62,10 @@ Result<ServerProcess> ServerProcesses::Find(const std::string& name) const {
                 Printable(name), fmt::join(names, ", "));
   }
   if (!knows_chunkservers_ && name.starts_with("chunk")) {
-    return Fail(ErrorCode::kUnavailable, "no metaserver leads, and only a leader knows {}", name);
+    return Fail(ErrorCode::kUnavailable, "cannot look up server {}: the cluster has no leader",
+                name);
   }
-  return Fail(ErrorCode::kNotFound, "there is no server {}; there are {}", name,
+  return Fail(ErrorCode::kNotFound, "unknown server {}; known servers: {}", name,
               fmt::join(names, ", "));
 }
 

@@ -163,7 +163,7 @@ Status NobodyAnswers(const Survey& survey) {
     silent += silent.empty() ? "" : "; ";
     silent += fmt::format("{} ({})", fmt::join(addresses, ", "), cause);
   }
-  return Status::Error(ErrorCode::kUnavailable, "no metaserver answers: {}", silent);
+  return Status::Error(ErrorCode::kUnavailable, "no metaserver is reachable: {}", silent);
 }
 
 Result<Answers> AskBest(AdminClient& client, const Question& question, Deadline deadline) {

@@ -57,7 +57,7 @@ Result<std::string> PrepareMountPoint(const DevCluster& cluster, const std::stri
   absolute = std::filesystem::canonical(absolute, error).string();
   if (error) return Fail(ErrorCode::kInvalidArgument, "--mount {}: {}", path, error.message());
   if (MountAt(ListMounts(), absolute) != nullptr && !IsMounted(cluster, absolute)) {
-    return Fail(ErrorCode::kInUse, "--mount {}: something else is mounted there", path);
+    return Fail(ErrorCode::kInUse, "--mount {}: another file system is mounted there", path);
   }
   return absolute;
 }
@@ -69,8 +69,8 @@ Status CheckMayMount(const std::string& mount_point) {
   const Status cause = Status::FromErrno(errno, "open /dev/fuse");
   const bool denied = ExitCodeOf(cause) == ExitCode::kDenied;
   return Status::Error(denied ? cause.code() : ErrorCode::kUnavailable,
-                       "the servers run, but {} is not mounted: {}", mount_point,
-                       denied ? "you may not open /dev/fuse" : cause.message());
+                       "the servers are running, but {} is not mounted: {}", mount_point,
+                       denied ? "no permission to open /dev/fuse" : cause.message());
 }
 
 // The remembered ones and those that somebody started by hand on this cluster.
@@ -101,7 +101,7 @@ Status KillClients(const DevCluster& cluster, const std::vector<ProcessIdentity>
   for (const ProcessIdentity& client : clients) {
     const auto down = [&] { return StateOf(client) == ProcessState::kDown; };
     if (!WaitUntil(deadline, down)) {
-      return Status::Error(ErrorCode::kDeadlineExceeded, "cairn-fuse (pid {}) cannot be ended",
+      return Status::Error(ErrorCode::kDeadlineExceeded, "cannot terminate cairn-fuse (pid {})",
                            client.pid);
     }
   }
@@ -159,8 +159,8 @@ Status StartClient(const DevCluster& cluster, const DevMember& client, Deadline 
     return down || (IsMounted(cluster, mount_point) && MountAnswers(mount_point, kProbeTime));
   });
   if (answers && !down) return OkStatus();
-  return Status::Error(ErrorCode::kUnavailable, "{} {}; the end of {}:{}", mount_point,
-                       down ? "was not mounted" : "does not answer", cluster.LogFile(client),
+  return Status::Error(ErrorCode::kUnavailable, "{} {}; last lines of {}:{}", mount_point,
+                       down ? "was not mounted" : "is unresponsive", cluster.LogFile(client),
                        LogTail(cluster, client));
 }
 
@@ -173,8 +173,9 @@ Status StopClients(const DevCluster& cluster, Duration patience, const Teller& t
   RETURN_IF_ERROR(SignalAll(clients, SIGTERM));
   const Deadline deadline = Deadline::After(patience);
   for (const ProcessIdentity& client : clients) {
-    if (AwaitEnd("a mount that writes back", client, deadline, tell)) continue;
-    tell(fmt::format("the mount of pid {} is ended, what it still held is lost", client.pid));
+    if (AwaitEnd("a mount with pending writes", client, deadline, tell)) continue;
+    tell(
+        fmt::format("terminated the mount with pid {}; any unflushed writes are lost", client.pid));
   }
   return KillClients(cluster, clients);
 }

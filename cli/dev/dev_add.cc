@@ -58,7 +58,7 @@ Result<ExitCode> StartNewChunkserver(const DevCluster& cluster, bool json, const
   });
   RETURN_IF_ERROR(CheckRuns(cluster, member));
   if (!in_time) {
-    return Fail(ErrorCode::kUnavailable, "{} runs but does not listen yet\n{}", member.name(),
+    return Fail(ErrorCode::kUnavailable, "{} is running but not listening yet\n{}", member.name(),
                 LogTail(cluster, member));
   }
   const std::string frames = fmt::format("127.0.0.1:{}", cluster.shape().chunk_ports.back());
@@ -73,7 +73,8 @@ Result<ExitCode> StartNewChunkserver(const DevCluster& cluster, bool json, const
 Result<ExitCode> DevAdd(const DevAddOptions& options, const Console& console) {
   const bool is_meta = options.kind == "meta";
   if (!is_meta && options.kind != "chunk") {
-    return Fail(ErrorCode::kInvalidArgument, "'{}': say meta or chunk", options.kind);
+    return Fail(ErrorCode::kInvalidArgument, "invalid server type '{}'; specify meta or chunk",
+                options.kind);
   }
   ASSIGN_OR_RETURN(const std::string directory,
                    DevDirectory(options.directory, LookupEnvironment::OfProcess()));
@@ -81,7 +82,7 @@ Result<ExitCode> DevAdd(const DevAddOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const auto lock, LockDevDirectory(directory));
   ASSIGN_OR_RETURN(DevCluster cluster, DevCluster::Open(directory));
   if (!cluster.shape().founded) {
-    return Fail(ErrorCode::kBusy, "{} is not founded yet: 'cairn dev up' comes first", directory);
+    return Fail(ErrorCode::kBusy, "{} is not initialized; run 'cairn dev up' first", directory);
   }
   Shape shape = cluster.shape();
   RETURN_IF_ERROR(is_meta ? AddMetaserver(shape) : AddChunkserver(shape));
@@ -98,11 +99,11 @@ Result<ExitCode> DevAdd(const DevAddOptions& options, const Console& console) {
 
 void AddDevAddVerb(CLI::App& dev, Action& chosen) {
   CLI::App& verb = *dev.add_subcommand(
-      "add", "Starts one more server, empty; 'cairn meta add' takes a metaserver into the group");
+      "add", "Start an additional empty server; join a new metaserver with 'cairn meta add'");
   auto options = std::make_shared<DevAddOptions>();
   verb.add_option("kind", options->kind, "meta or chunk")->required();
   AddDevDirectoryOption(verb, options->directory);
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return DevAdd(*options, console); };
   });

@@ -32,7 +32,8 @@ Status CheckEmpty(const std::string& directory) {
   for (const std::string& name : names) {
     if (name != "lock" && !name.starts_with(std::string_view(kShapeFile).substr(1))) {
       return Status::Error(ErrorCode::kNotEmpty,
-                           "{} is not a dev cluster and not empty: it holds '{}'", directory, name);
+                           "{} is not a dev cluster and not empty: it contains '{}'", directory,
+                           name);
     }
   }
   return OkStatus();
@@ -103,7 +104,8 @@ std::vector<DevMember> DevCluster::Clients() const {
 Result<DevMember> DevCluster::Find(const std::string& kind, int number) const {
   const bool client = kind == "client";
   if (!client && kind != "meta" && kind != "chunk") {
-    return Fail(ErrorCode::kInvalidArgument, "'{}' is not meta, chunk or client", kind);
+    return Fail(ErrorCode::kInvalidArgument,
+                "invalid process type '{}'; specify meta, chunk or client", kind);
   }
   const int count = client           ? static_cast<int>(shape_.mounts.size())
                     : kind == "meta" ? shape_.meta
@@ -210,7 +212,8 @@ Result<ClusterAccess> DevCluster::Access() const {
 Result<std::unique_ptr<DirectoryLock>> LockDevDirectory(const std::string& directory) {
   auto lock = DirectoryLock::Acquire(directory);
   if (!lock.has_value() && lock.error().code() == ErrorCode::kInUse) {
-    return Fail(ErrorCode::kInUse, "another 'cairn dev' is at work: {}", lock.error().message());
+    return Fail(ErrorCode::kInUse, "another 'cairn dev' command is running: {}",
+                lock.error().message());
   }
   return lock;
 }

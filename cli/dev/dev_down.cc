@@ -26,7 +26,7 @@ struct DownOptions {
 Status Wipe(const std::string& directory) {
   for (const MountEntry& mount : ListMounts()) {
     if (mount.mount_point == directory || mount.mount_point.starts_with(directory + "/")) {
-      return Status::Error(ErrorCode::kInUse, "{} is not removed: {} is still mounted", directory,
+      return Status::Error(ErrorCode::kInUse, "cannot remove {}: {} is still mounted", directory,
                            mount.mount_point);
     }
   }
@@ -66,18 +66,18 @@ Result<ExitCode> Down(const DownOptions& options, const Console& console) {
   if (options.json) {
     PrintJson({{"directory", directory}, {"wiped", options.wipe}}, console);
   } else {
-    console.out << directory << (options.wipe ? " is gone\n" : " is down\n");
+    console.out << directory << (options.wipe ? " was removed\n" : " is down\n");
   }
   return ExitCode::kOk;
 }
 }  // namespace
 
 void AddDevDownVerb(CLI::App& dev, Action& chosen) {
-  CLI::App& verb = *dev.add_subcommand("down", "Unmounts and ends a cluster; no process is left");
+  CLI::App& verb = *dev.add_subcommand("down", "Unmount a dev cluster and stop all its processes");
   auto options = std::make_shared<DownOptions>();
   AddDevDirectoryOption(verb, options->directory);
-  verb.add_flag("--wipe", options->wipe, "Then remove the directory and all data in it");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--wipe", options->wipe, "Also delete the cluster directory and all its data");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Down(*options, console); };
   });

@@ -56,7 +56,8 @@ Result<ExitCode> SetFaults(const FaultOptions& options, const Console& console) 
   ASSIGN_OR_RETURN(const DevCluster cluster, options.member.OpenCluster());
   ASSIGN_OR_RETURN(const DevMember member, options.member.Find(cluster));
   if (member.role == DevRole::kClient) {
-    return Fail(ErrorCode::kInvalidArgument, "faults are for meta and chunk, not for client");
+    return Fail(ErrorCode::kInvalidArgument,
+                "cannot inject faults into a client; specify meta or chunk");
   }
   RETURN_IF_ERROR(member.role == DevRole::kMeta ? SetMetaserverFaults(cluster, member, request)
                                                 : SetChunkserverFaults(cluster, member, request));
@@ -68,11 +69,12 @@ Result<ExitCode> SetFaults(const FaultOptions& options, const Console& console) 
 
 void AddDevFaultVerb(CLI::App& dev, Action& chosen) {
   CLI::App& verb = *dev.add_subcommand(
-      "fault", "Makes disk or network of one server fail; only in builds with CAIRN_FAULTS");
+      "fault", "Inject disk or network faults into a server (requires a CAIRN_FAULTS build)");
   auto options = std::make_shared<FaultOptions>();
   options->member.AddTo(verb);
   verb.add_option("rules", options->rules,
-                  "'write torn where=chunks/ times=1', 'send delay=20ms', ...; or: clear")
+                  "Fault rules, such as 'write torn where=chunks/ times=1' or 'send delay=20ms'; "
+                  "'clear' removes all rules")
       ->required();
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return SetFaults(*options, console); };

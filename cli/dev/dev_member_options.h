@@ -20,13 +20,13 @@ struct MemberOptions {
 
   void AddTo(CLI::App& verb) {
     verb.add_option("kind", kind, "meta, chunk or client")->required();
-    verb.add_option("number", number, "Which one, from 1; for meta also 'leader'")
+    verb.add_option("number", number, "Process number, starting at 1; meta also accepts 'leader'")
         ->required()
         ->check([](const std::string& text) {
           return text == kLeader ? "" : CLI::Range(1, kMaxDevServers)(text);
         });
     AddDevDirectoryOption(verb, directory);
-    verb.add_flag("--json", json, "Answer in JSON");
+    verb.add_flag("--json", json, "Print JSON");
   }
 
   Result<DevCluster> OpenCluster() const {
@@ -38,7 +38,7 @@ struct MemberOptions {
   Result<DevMember> Find(const DevCluster& cluster) const {
     if (number != kLeader) return cluster.Find(kind, std::stoi(number));
     if (kind == "meta") return FindLeader(cluster);
-    return Fail(ErrorCode::kInvalidArgument, "only a meta is a leader, not a {}", kind);
+    return Fail(ErrorCode::kInvalidArgument, "'leader' is valid only for meta, not for {}", kind);
   }
 
   void Tell(const DevCluster& cluster, const DevMember& member, const char* what,

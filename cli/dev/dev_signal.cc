@@ -24,9 +24,9 @@ void AddSignalVerb(CLI::App& dev, Action& chosen, const char* name, const char* 
 }  // namespace
 
 void AddDevSignalVerbs(CLI::App& dev, Action& chosen) {
-  AddSignalVerb(dev, chosen, "kill", "Ends one process at once (SIGKILL)", SIGKILL, "killed");
-  AddSignalVerb(dev, chosen, "pause", "Stops one process in its tracks", SIGSTOP, "paused");
-  AddSignalVerb(dev, chosen, "resume", "Lets a paused process go on", SIGCONT, "running");
+  AddSignalVerb(dev, chosen, "kill", "Kill a process (SIGKILL)", SIGKILL, "killed");
+  AddSignalVerb(dev, chosen, "pause", "Suspend a process (SIGSTOP)", SIGSTOP, "paused");
+  AddSignalVerb(dev, chosen, "resume", "Resume a paused process (SIGCONT)", SIGCONT, "running");
 }
 
 }  // namespace cairn

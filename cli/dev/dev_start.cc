@@ -34,7 +34,7 @@ Result<ExitCode> Start(const MemberOptions& options, const Console& console) {
 }  // namespace
 
 void AddDevStartVerb(CLI::App& dev, Action& chosen) {
-  CLI::App& verb = *dev.add_subcommand("start", "Starts one process that is down");
+  CLI::App& verb = *dev.add_subcommand("start", "Start a stopped process");
   auto options = std::make_shared<MemberOptions>();
   options->AddTo(verb);
   verb.callback([&chosen, options] {

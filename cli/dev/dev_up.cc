@@ -87,20 +87,22 @@ Result<ExitCode> Up(const UpOptions& options, const Console& console) {
 }  // namespace
 
 void AddDevUpVerb(CLI::App& dev, Action& chosen) {
-  CLI::App& verb = *dev.add_subcommand("up", "Makes a cluster, or starts what is down of one");
+  CLI::App& verb =
+      *dev.add_subcommand("up", "Create a dev cluster, or start its stopped processes");
   auto options = std::make_shared<UpOptions>();
   AddDevDirectoryOption(verb, options->directory);
-  verb.add_option("--meta", options->flags.meta, "Metaservers: 1, 3 (the default) or 5");
-  verb.add_option("--chunk", options->flags.chunk, "Chunkservers (default 3)");
-  verb.add_option("--disks", options->flags.disks, "Disks of each chunkserver (default 1)");
-  verb.add_option("--copies", options->flags.copies, "Copies of each chunk (default 3)");
+  verb.add_option("--meta", options->flags.meta, "Number of metaservers: 1, 3 (default) or 5");
+  verb.add_option("--chunk", options->flags.chunk, "Number of chunkservers (default 3)");
+  verb.add_option("--disks", options->flags.disks, "Disks per chunkserver (default 1)");
+  verb.add_option("--copies", options->flags.copies, "Replicas per chunk (default 3)");
   verb.add_option("--min-active", options->flags.min_active,
-                  "Active copies below which writes are refused");
+                  "Minimum number of active replicas required for writes");
   AddTrashOption(verb, options->flags.trash_seconds);
-  verb.add_option("--mount", options->mounts, "Mount it there, now and at each later up")
+  verb.add_option("--mount", options->mounts,
+                  "Mount the cluster here, now and on every later 'dev up'")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Up(*options, console); };
   });

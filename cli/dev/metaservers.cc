@@ -102,7 +102,7 @@ Result<DevMember> FindLeader(const DevCluster& cluster) {
     }
     std::this_thread::sleep_for(kRest);
   } while (!deadline.Passed());
-  return Fail(ErrorCode::kUnavailable, "no metaserver says that it leads");
+  return Fail(ErrorCode::kUnavailable, "no metaserver leader");
 }
 
 }  // namespace cairn

@@ -131,7 +131,7 @@ Status SignalProcess(const ProcessIdentity& identity, int signal) {
   if (pinned) ::close(descriptor);
   if (error == 0) return OkStatus();
   if (error == ESRCH) {
-    return Status::Error(ErrorCode::kNotFound, "process {} is gone", identity.pid);
+    return Status::Error(ErrorCode::kNotFound, "process {} has exited", identity.pid);
   }
   return Status::FromErrno(error, fmt::format("signal {} to process {}", signal, identity.pid));
 }
@@ -155,7 +155,7 @@ bool AwaitEnd(const std::string& name, const ProcessIdentity& identity, Deadline
   if (WaitUntil(Deadline::After(std::min<Duration>(kSilentWait, deadline.Left())), down)) {
     return true;
   }
-  tell(fmt::format("waiting for {} (pid {}) to end, {} s at most", name, identity.pid,
+  tell(fmt::format("waiting for {} (pid {}) to exit, {} s at most", name, identity.pid,
                    std::chrono::duration_cast<std::chrono::seconds>(deadline.Left()).count()));
   return WaitUntil(deadline, down);
 }

@@ -52,7 +52,7 @@ Status AwaitKilled(const DevCluster& cluster, const std::vector<RunningServer>& 
   for (const RunningServer& server : servers) {
     const auto down = [&] { return StateOf(server.identity) == ProcessState::kDown; };
     if (!WaitUntil(deadline, down)) {
-      return Status::Error(ErrorCode::kDeadlineExceeded, "{} (pid {}) cannot be ended",
+      return Status::Error(ErrorCode::kDeadlineExceeded, "cannot terminate {} (pid {})",
                            server.member.name(), server.identity.pid);
     }
   }
@@ -81,12 +81,12 @@ Status CheckAllUp(AdminClient& client, int disks, Deadline deadline) {
   ASSIGN_OR_RETURN(const Answers answers, AskBest(client, {"GetStatus", &request, &type},
                                                   Earlier(deadline, kPatientSurveyTime)));
   const MemberAnswer& best = answers.best();
-  if (!best.Leads()) return Status(ErrorCode::kUnavailable, "no metaserver leads yet");
+  if (!best.Leads()) return Status(ErrorCode::kUnavailable, "no metaserver leader yet");
   int up = 0;
   const auto& status = static_cast<const v1::GetStatusResponse&>(*best.answer);
   for (const auto& server : status.chunkservers()) up += server.up() ? 1 : 0;
   if (up >= disks) return OkStatus();
-  return Status::Error(ErrorCode::kUnavailable, "{} of {} disks of chunkservers have joined", up,
+  return Status::Error(ErrorCode::kUnavailable, "{} of {} chunkserver disks have joined", up,
                        disks);
 }
 
@@ -111,7 +111,7 @@ Status AwaitJoin(const DevCluster& cluster, const DevMember& member, Deadline de
   RETURN_IF_ERROR(CheckRuns(cluster, member));
   RETURN_IF_ERROR(CheckNotPaused(cluster, member));
   if (in_time) return OkStatus();
-  return Status::Error(ErrorCode::kUnavailable, "{} has not joined; the end of {}:{}",
+  return Status::Error(ErrorCode::kUnavailable, "{} has not joined; last lines of {}:{}",
                        member.name(), cluster.LogFile(member), LogTail(cluster, member));
 }
 }  // namespace
@@ -153,7 +153,7 @@ std::string LogTail(const DevCluster& cluster, const DevMember& member) {
 
 Status CheckRuns(const DevCluster& cluster, const DevMember& member) {
   if (cluster.State(member) != ProcessState::kDown) return OkStatus();
-  return Status::Error(ErrorCode::kUnavailable, "{} ended; the end of {}:{}", member.name(),
+  return Status::Error(ErrorCode::kUnavailable, "{} exited; last lines of {}:{}", member.name(),
                        cluster.LogFile(member), LogTail(cluster, member));
 }
 
@@ -212,7 +212,7 @@ Status SignalMember(const DevCluster& cluster, const DevMember& member, int sign
   RETURN_IF_ERROR(SignalProcess(*running, signal));
   const auto reached = [&] { return Reached(StateOf(*running), signal); };
   if (WaitUntil(Deadline::After(kSignalTime), reached)) return OkStatus();
-  return Status::Error(ErrorCode::kDeadlineExceeded, "{} (pid {}) does not heed signal {}",
+  return Status::Error(ErrorCode::kDeadlineExceeded, "{} (pid {}) did not respond to signal {}",
                        member.name(), running->pid, signal);
 }
 
@@ -226,7 +226,7 @@ Status StopServers(const DevCluster& cluster, Duration patience, const Teller& t
   const Deadline deadline = Deadline::After(patience);
   for (const RunningServer& server : running) {
     if (AwaitEnd(server.member.name(), server.identity, deadline, tell)) continue;
-    tell(fmt::format("{} does not end and is killed", server.member.name()));
+    tell(fmt::format("{} did not exit; killing it", server.member.name()));
     RETURN_IF_ERROR(SignalIfRunning(server.identity, SIGKILL));
   }
   return AwaitKilled(cluster, running);

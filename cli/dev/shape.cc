@@ -37,19 +37,19 @@ uint16_t ReadPort(ConfigReader& reader, const std::string& key) {
 
 Status CheckRange(const char* flag, int value, int least, int most) {
   if (value >= least && value <= most) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "{} {}: from {} to {}", flag, value, least,
-                       most);
+  return Status::Error(ErrorCode::kInvalidArgument, "{} {}: must be from {} to {}", flag, value,
+                       least, most);
 }
 
 // `other_way` says how to get what was asked for without a new cluster, if that is possible.
 Status CheckSame(const char* flag, int kept, const std::optional<int>& asked,
                  const std::string& other_way) {
   if (!asked || *asked == kept) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument,
-                       "{0} {1} was asked for, but this cluster was made with {0} {2}; leave {0} "
-                       "out to start it, and {3}",
-                       flag, *asked, kept,
-                       other_way.empty() ? "another --dir makes a second cluster" : other_way);
+  return Status::Error(
+      ErrorCode::kInvalidArgument,
+      "{0} {1} was requested, but this cluster was created with {0} {2}; omit {0} to start it; {3}",
+      flag, *asked, kept,
+      other_way.empty() ? "use another --dir to create a second cluster" : other_way);
 }
 
 // Servers that were added since the first `up` may be counted or not.
@@ -67,13 +67,13 @@ Status CheckCopies(const Shape& shape, const ShapeFlags& flags) {
                        "--copies {0}{1} needs {0} {2}, not {3}; {4} --copies {3}", shape.copies,
                        flags.copies ? "" : " (the default)",
                        shape.disks == 1 ? "chunkservers" : "disks", disks,
-                       flags.copies ? "raise --chunk, or give" : "add");
+                       flags.copies ? "increase --chunk, or use" : "add");
 }
 
 Status CheckShape(const Shape& shape, const ShapeFlags& flags) {
   if (shape.meta != 1 && shape.meta != 3 && shape.meta != 5) {
     return Status::Error(ErrorCode::kInvalidArgument,
-                         "--meta {}: a group begins with 1, 3 or 5 metaservers", shape.meta);
+                         "--meta {}: a new cluster requires 1, 3 or 5 metaservers", shape.meta);
   }
   RETURN_IF_ERROR(CheckRange("--chunk", shape.chunk, 1, kMaxDevServers));
   RETURN_IF_ERROR(CheckRange("--disks", shape.disks, 1, kMaxDevDisks));

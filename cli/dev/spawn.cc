@@ -61,8 +61,8 @@ Status AwaitArguments(const ProcessIdentity& child, const std::string& program) 
            StateOf(child) == ProcessState::kDown;
   };
   if (WaitUntil(Deadline::After(kExecTime), visible)) return OkStatus();
-  return Status::Error(ErrorCode::kDeadlineExceeded, "{} (pid {}) is still being loaded", program,
-                       child.pid);
+  return Status::Error(ErrorCode::kDeadlineExceeded, "timed out waiting for {} (pid {}) to start",
+                       program, child.pid);
 }
 }  // namespace
 

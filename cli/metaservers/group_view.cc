@@ -63,7 +63,8 @@ void TakeLeadersWords(const v1::MetaserverInfo& info, const v1::ListMetaserversR
   member.behind = leader.last_index() - std::min(leader.last_index(), match);
   if (!member.trouble.empty()) return;
   if (info.needs_snapshot()) member.trouble = "needs a snapshot";
-  if (!member.Answers() && info.heard()) member.trouble = "answers the leader, but not here";
+  if (!member.Answers() && info.heard())
+    member.trouble = "reachable from the leader, but not from this host";
 }
 
 // Returns why the handshake with this gRPC address is refused, or an empty text.

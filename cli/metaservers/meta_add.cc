@@ -29,7 +29,7 @@ Result<v1::MetaserverAddress> ParseMetaserver(const AddOptions& options) {
     ASSIGN_OR_RETURN(grpc, ParseAddress(options.grpc, kMetaserverGrpcPort));
   }
   if (frames.host.empty() || grpc.host.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, "a metaserver is added by its TCP addresses");
+    return Fail(ErrorCode::kInvalidArgument, "specify the new metaserver by its TCP addresses");
   }
   v1::MetaserverAddress address;
   Set(*address.mutable_frames(), frames);
@@ -46,7 +46,7 @@ Status CheckGrpcAnswers(AdminClient& client, const v1::MetaserverAddress& addres
                                       Deadline::After(kPatientSurveyTime));
   if (status.ok() || status.code() == ErrorCode::kUnauthenticated) return status;
   return Status::Error(ErrorCode::kNotFound,
-                       "no metaserver answers by gRPC at {} (--grpc says where): {}",
+                       "no metaserver is reachable by gRPC at {} (set the address with --grpc): {}",
                        grpc.ToString(), status);
 }
 
@@ -70,9 +70,10 @@ Result<v1::AddMetaserverResponse> AddStepByStep(AdminClient& client,
     if (deadline.Left() <= kRest) break;
     std::this_thread::sleep_for(kRest);
   }
-  return Fail(ErrorCode::kDeadlineExceeded,
-              "metaserver {} does not vote yet ({}, {} behind); ask again to wait on",
-              step.server(), step.part(), CountText(step.entries_behind(), "entry", "entries"));
+  return Fail(
+      ErrorCode::kDeadlineExceeded,
+      "metaserver {} is not a voter yet ({}, {} behind); run the command again to keep waiting",
+      step.server(), step.part(), CountText(step.entries_behind(), "entry", "entries"));
 }
 
 Result<ExitCode> Add(const AddOptions& options, const Console& console) {
@@ -99,14 +100,14 @@ Result<ExitCode> Add(const AddOptions& options, const Console& console) {
 
 void AddMetaAddVerb(CLI::App& meta, Action& chosen) {
   CLI::App& verb = *meta.add_subcommand(
-      "add", "Takes an empty metaserver in: first to learn the log, then as a voter");
+      "add", "Add an empty metaserver, which becomes a voter once it has caught up");
   auto options = std::make_shared<AddOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("address", options->frames, "Its address, as in its key listen: HOST[:PORT]")
+  verb.add_option("address", options->frames, "The metaserver's 'listen' address: HOST[:PORT]")
       ->required();
   verb.add_option("--grpc", options->grpc,
-                  "Its address as in its key grpc_listen; the same host unless given");
-  verb.add_option("--timeout", options->timeout_s, "Seconds to wait until it votes")
+                  "The metaserver's 'grpc_listen' address (default: the same host)");
+  verb.add_option("--timeout", options->timeout_s, "Seconds to wait for it to become a voter")
       ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();

@@ -100,14 +100,15 @@ bool AllEqual(const std::vector<MemberHash>& hashes) {
 
 ExitCode Judge(const std::vector<MemberHash>& hashes, const Console& console) {
   if (!AllEqual(hashes)) {
-    console.err << "cairn: the members differ at the same index: their states are not the same\n";
+    console.err
+        << "cairn: the metaservers have diverged: their states differ at the same log index\n";
     return ExitCode::kFailed;
   }
   ExitCode code = ExitCode::kOk;
   for (const MemberHash& each : hashes) {
     if (each.status.ok()) continue;
-    console.err << fmt::format("cairn: metaserver {} did not say: {}\n", each.member.server,
-                               each.status);
+    console.err << fmt::format("cairn: metaserver {} did not report a hash: {}\n",
+                               each.member.server, each.status);
     code = ExitCode::kPartial;
   }
   return code;
@@ -133,10 +134,11 @@ Result<ExitCode> CompareHashes(const HashOptions& options, const Console& consol
 
 void AddMetaHashVerb(CLI::App& meta, Action& chosen) {
   CLI::App& verb =
-      *meta.add_subcommand("hash", "Compares the state of all metaservers at one place in the log");
+      *meta.add_subcommand("hash", "Compare the state of all metaservers at the same log index");
   auto options = std::make_shared<HashOptions>();
   AddClusterOptions(verb, options->cluster);
-  verb.add_option("--timeout", options->timeout_s, "Seconds to wait until all have come so far")
+  verb.add_option("--timeout", options->timeout_s,
+                  "Seconds to wait for all metaservers to reach the index")
       ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();

@@ -17,14 +17,14 @@ Result<ExitCode> ListGroup(const ClusterOptions& options, const Console& console
     PrintJson(GroupJson(group), console);
   } else {
     PrintGroup(group, console);
-    if (group.changing) console.out << "\na change of membership is under way\n";
+    if (group.changing) console.out << "\na membership change is in progress\n";
   }
   return ExitCode::kOk;
 }
 }  // namespace
 
 void AddMetaLsVerb(CLI::App& meta, Action& chosen) {
-  CLI::App& verb = *meta.add_subcommand("ls", "What each metaserver says of itself");
+  CLI::App& verb = *meta.add_subcommand("ls", "List metaservers and their Raft state");
   auto options = std::make_shared<ClusterOptions>();
   AddClusterOptions(verb, *options);
   verb.callback([&chosen, options] {

@@ -42,9 +42,10 @@ Status RemoveStepByStep(AdminClient& client, const RemoveOptions& options, Deadl
     if (deadline.Left() <= kRest) break;
     std::this_thread::sleep_for(kRest);
   }
-  return Status::Error(ErrorCode::kDeadlineExceeded,
-                       "metaserver {} is still being removed; ask again to wait on",
-                       options.server);
+  return Status::Error(
+      ErrorCode::kDeadlineExceeded,
+      "metaserver {} is still being removed; run the command again to keep waiting",
+      options.server);
 }
 
 Result<ExitCode> Remove(const RemoveOptions& options, const Console& console) {
@@ -57,20 +58,20 @@ Result<ExitCode> Remove(const RemoveOptions& options, const Console& console) {
     PrintJson({{"removed", options.server}}, console);
   } else {
     console.out << "metaserver " << options.server
-                << " is out of the group; its process may be stopped\n";
+                << " was removed from the group; you can now stop its process\n";
   }
   return ExitCode::kOk;
 }
 }  // namespace
 
 void AddMetaRemoveVerb(CLI::App& meta, Action& chosen) {
-  CLI::App& verb = *meta.add_subcommand("remove", "Takes a metaserver out of the group");
+  CLI::App& verb = *meta.add_subcommand("remove", "Remove a metaserver from the Raft group");
   auto options = std::make_shared<RemoveOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("server", options->number_or_host, "Number or host, from 'cairn meta ls'")
       ->required()
       ->check(ServerNumberOrHost());
-  verb.add_option("--timeout", options->timeout_s, "Seconds to wait until it is out")
+  verb.add_option("--timeout", options->timeout_s, "Seconds to wait for the removal")
       ->transform(DurationAsNumber())
       ->check(CLI::Range(1, 86400))
       ->capture_default_str();

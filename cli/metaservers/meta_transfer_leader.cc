@@ -34,8 +34,9 @@ Result<uint32_t> AwaitSuccessor(AdminClient& client, uint32_t wanted, uint32_t b
     const uint32_t leader = LeaderInOffice(client, deadline);
     if (leader != 0 && (wanted != 0 ? leader == wanted : leader != before)) return leader;
     if (deadline.Left() <= kRest) {
-      return Fail(ErrorCode::kUnavailable, "the transfer did not happen: {}",
-                  leader == 0 ? "nobody leads" : fmt::format("metaserver {} leads", leader));
+      return Fail(
+          ErrorCode::kUnavailable, "leadership transfer failed: {}",
+          leader == 0 ? "there is no leader" : fmt::format("metaserver {} is the leader", leader));
     }
     std::this_thread::sleep_for(kRest);
   }
@@ -58,9 +59,9 @@ ExitCode Tell(const TransferOptions& options, uint32_t leader, bool leads, const
   if (options.cluster.json) {
     PrintJson({{"leader", leader}}, console);
   } else if (leads) {
-    console.out << "metaserver " << leader << " leads\n";
+    console.out << "metaserver " << leader << " is the leader\n";
   } else {
-    console.out << "the leadership is being handed over\n";
+    console.out << "leadership transfer started\n";
   }
   return ExitCode::kOk;
 }
@@ -84,13 +85,13 @@ Result<ExitCode> Transfer(const TransferOptions& options, const Console& console
 
 void AddMetaTransferLeaderVerb(CLI::App& meta, Action& chosen) {
   CLI::App& verb =
-      *meta.add_subcommand("transfer-leader", "Hands the leadership to another metaserver");
+      *meta.add_subcommand("transfer-leader", "Transfer leadership to another metaserver");
   auto options = std::make_shared<TransferOptions>();
   AddClusterOptions(verb, options->cluster);
   verb.add_option("server", options->number_or_host,
                   "Number or host (default: the most up to date)")
       ->check(ServerNumberOrHost());
-  verb.add_flag("--wait", options->wait, "Until another one leads");
+  verb.add_flag("--wait", options->wait, "Wait until the new leader is elected");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) -> Result<ExitCode> {
       ASSIGN_OR_RETURN(options->server,

@@ -35,10 +35,10 @@ Status CheckSameCluster(const Birth& birth, const Survey& survey) {
       if (other.empty() || other == birth.cluster_id) continue;
       const std::string advice =
           FoundedAs(answer).empty()
-              ? "to finish its birth, run 'cairn cluster init' with --id " + other
-              : "a cluster is founded only once, and 'cairn status' shows it";
+              ? "to complete its initialization, run 'cairn cluster init' with --id " + other
+              : "a cluster can be initialized only once; see 'cairn status'";
       return Status::Error(ErrorCode::kWrongCluster,
-                           "the metaserver at {} belongs to cluster {} already; {}",
+                           "the metaserver at {} already belongs to cluster {}; {}",
                            answer.address.ToString(), other, advice);
     }
   }
@@ -50,7 +50,7 @@ std::string Silent(const Birth& birth, const Survey& survey) {
   for (const v1::MetaserverMember& founder : birth.founders) {
     const MemberAnswer* answer = AnswerOf(founder, survey);
     if (answer != nullptr && answer->answered.ok()) continue;
-    silent += fmt::format("{}the metaserver at {} does not answer", silent.empty() ? "" : "; ",
+    silent += fmt::format("{}the metaserver at {} is unreachable", silent.empty() ? "" : "; ",
                           GrpcOf(founder).ToString());
     if (answer != nullptr) silent += " (" + WhySilent(answer->answered) + ")";
   }
@@ -86,9 +86,10 @@ Status CheckSameFounders(const Birth& birth, const Survey& survey) {
   for (const MemberAnswer& answer : survey) {
     const std::set<std::string> listed = TextsOf(answer.says.members());
     if (listed.empty() || listed == founders) continue;
-    return Status::Error(ErrorCode::kWrongCluster,
-                         "the metaserver at {} was adopted into a group of other members: {}",
-                         answer.address.ToString(), fmt::join(listed, ", "));
+    return Status::Error(
+        ErrorCode::kWrongCluster,
+        "the metaserver at {} already belongs to a group with different members: {}",
+        answer.address.ToString(), fmt::join(listed, ", "));
   }
   return OkStatus();
 }
@@ -114,8 +115,8 @@ Status AllLost(const Birth& birth, const GroupView& group) {
     if (member.role == "unborn") text += (text.empty() ? "" : "; ") + LostText(birth, member);
   }
   return Status::Error(ErrorCode::kWrongCluster,
-                       "the cluster was founded, but the metaservers that know it are no majority "
-                       "any more, and nothing is founded over its chunks: {}",
+                       "too few metaservers still have this cluster's metadata to form a quorum; "
+                       "refusing to initialize a new cluster over its chunks: {}",
                        text);
 }
 
@@ -137,7 +138,7 @@ Result<BirthStep> PlanReturn(const Birth& birth, const Survey& survey) {
                         [](const MemberView& member) { return member.Answers(); });
   const bool nobody_knows = group.cluster_id.empty() && Silent(birth, survey).empty();
   if (nobody_knows || (all_answer && !step.lost.empty())) return Fail(AllLost(birth, group));
-  return Wait(fmt::format("{} of {} metaservers answer", group.answering_voters(),
+  return Wait(fmt::format("{} of {} metaservers are reachable", group.answering_voters(),
                           std::max(group.voters(), birth.founders.size())));
 }
 }  // namespace
@@ -148,8 +149,8 @@ std::string LostText(const Birth& birth, const MemberView& member) {
     return fmt::format("the metaserver at {} has lost its directory", member.grpc);
   }
   return fmt::format(
-      "metaserver {0} at {1} has lost its directory: it is not the member it was; take it out with "
-      "'cairn meta remove {0}{3}' and in again with 'cairn meta add {1}{2}{3}'",
+      "metaserver {0} at {1} has lost its directory and must rejoin as a new member; run 'cairn "
+      "meta remove {0}{3}', then 'cairn meta add {1}{2}{3}'",
       member.server, member.address, grpc, birth.verb_options);
 }
 
@@ -204,7 +205,7 @@ Result<BirthStep> TakeBirthStep(AdminClient& client, const Birth& birth, bool bo
   if (!done.ok() && !IsTransient(done.code())) return Fail(done);
   if (!done.ok()) return Wait(done.message());
   if (step.kind == BirthStep::Kind::kBorn || step.kind == BirthStep::Kind::kWait) return step;
-  return Wait("no metaserver has said yet that the cluster is founded");
+  return Wait("no metaserver has confirmed the initialization yet");
 }
 
 }  // namespace cairn

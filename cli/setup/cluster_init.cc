@@ -44,8 +44,8 @@ Result<v1::MetaserverMember> ParseFounder(std::string_view text) {
     grpc_port = grpc.port;
   }
   if (frames.host.empty() || frames.port == 0 || grpc_port == 0) {
-    return Fail(ErrorCode::kInvalidArgument, "--meta {}: each is HOST[:FRAMES_PORT[/GRPC_PORT]]",
-                text);
+    return Fail(ErrorCode::kInvalidArgument,
+                "--meta {}: each address must be HOST[:FRAMES_PORT[/GRPC_PORT]]", text);
   }
   v1::MetaserverMember founder;
   Set(*founder.mutable_address()->mutable_frames(), frames.host, frames.port);
@@ -66,7 +66,7 @@ Status CheckDistinct(const std::vector<v1::MetaserverMember>& founders) {
     for (const v1::Endpoint& endpoint : {founder.address().frames(), founder.address().grpc()}) {
       const std::string text = ChooseAddress(endpoint, /*allow_unix=*/false).ToString();
       if (seen.insert(text).second) continue;
-      return Status::Error(ErrorCode::kInvalidArgument, "--meta: {} is named twice", text);
+      return Status::Error(ErrorCode::kInvalidArgument, "--meta: {} is listed twice", text);
     }
   }
   return OkStatus();
@@ -94,8 +94,8 @@ Result<std::vector<v1::MetaserverMember>> ParseFounders(const std::string& text)
   }
   RETURN_IF_ERROR(CheckDistinct(founders));
   if (founders.size() % 2 == 1 && founders.size() <= kMostFounders) return founders;
-  return Fail(ErrorCode::kInvalidArgument, "--meta {}: a group begins with 1, 3 or 5 metaservers",
-              text);
+  return Fail(ErrorCode::kInvalidArgument,
+              "--meta {}: a new cluster requires 1, 3 or 5 metaservers", text);
 }
 
 namespace {
@@ -156,20 +156,22 @@ Result<ExitCode> Init(const InitOptions& options, const Console& console) {
 }  // namespace
 
 void AddClusterInitVerb(CLI::App& cluster, Action& chosen) {
-  CLI::App& verb = *cluster.add_subcommand("init", "Creates a cluster on empty metaservers, once");
+  CLI::App& verb = *cluster.add_subcommand("init", "Initialize a new cluster on empty metaservers");
   auto options = std::make_shared<InitOptions>();
   verb.add_option("--meta", options->meta,
-                  "All metaservers: HOST[:FRAMES_PORT[/GRPC_PORT]],...; of a single one HOST:PORT "
-                  "is its gRPC port")
+                  "All metaservers: HOST[:FRAMES_PORT[/GRPC_PORT]],...; with a single metaserver, "
+                  "HOST:PORT specifies the gRPC port")
       ->required();
-  verb.add_option("--copies", options->copies, "Copies of each chunk")
+  verb.add_option("--copies", options->copies, "Replicas per chunk")
       ->check(CLI::Range(1, 16))
       ->capture_default_str();
   AddTrashOption(verb, options->trash_seconds);
-  verb.add_option("--id", options->cluster_id, "Its id; to repeat an init whose answer was lost");
-  verb.add_option("--tls-dir", options->tls_directory, "Holds ca.crt, admin.crt and admin.key")
+  verb.add_option("--id", options->cluster_id,
+                  "Cluster ID, to retry an interrupted initialization");
+  verb.add_option("--tls-dir", options->tls_directory,
+                  "Directory containing ca.crt, admin.crt and admin.key")
       ->capture_default_str();
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return Init(*options, console); };
   });

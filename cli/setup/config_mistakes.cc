@@ -15,16 +15,17 @@ namespace {
 // Each of the functions that end in Mistake returns what is wrong with a value, or nothing.
 
 std::string HostMistake(const std::string& host) {
-  if (host == "0.0.0.0" || host == "::") return "is no address at which others can reach it";
+  if (host == "0.0.0.0" || host == "::") return "must be an address that other hosts can reach";
   in6_addr ignored{};
   if (::inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &ignored) == 1) return "";
   const Result<Address> address = ParseAddress(host, /*default_port=*/0);
   if (address && address->host == host) return "";
-  return "must be a name or an address, without a port or brackets; the port is that of 'listen'";
+  return "must be a name or an address, without a port or brackets; the port is taken from "
+         "'listen'";
 }
 
 std::string PathMistake(const std::string& path) {
-  return path.starts_with('~') ? "begins with '~', which is not expanded; write the whole path"
+  return path.starts_with('~') ? "begins with '~', which is not expanded; use an absolute path"
                                : "";
 }
 
@@ -41,7 +42,7 @@ std::string ValueMistake(const ConfigKey& key, const std::string& value) {
   if (key.name == "host") return HostMistake(value);
   if (key.name == "mount_source") return SourceMistake(value);
   const bool is_tls = key.name.starts_with("tls.");
-  if (is_tls && value.empty()) return "names no file; leave the key out to get the default";
+  if (is_tls && value.empty()) return "is empty; omit the key to use the default";
   const bool is_path = key.type == ConfigType::kPath || key.type == ConfigType::kDirectories ||
                        is_tls || key.name == "unix_socket" || key.name == "log.file";
   return is_path ? PathMistake(value) : "";

@@ -60,7 +60,7 @@ std::string ConfigOriginText(const HostConfig& config, const ConfigKey& key) {
 std::string ConfigScaffold(ConfigKind kind, const std::vector<std::string>& metaservers) {
   std::string text =
       fmt::format("# {}; see cairn-{}.toml(5).\n", DefaultConfigFile(kind), ConfigKindName(kind));
-  text += "# A key that is commented out shows its default, unless the text names another.\n";
+  text += "# Commented-out keys show their default value unless stated otherwise.\n";
   for (const ConfigKey& key : ConfigKeys(kind)) {
     text += "\n" + TomlComment(ConfigKeyHelp(key));
     if (key.name == "metaservers" && !metaservers.empty()) {

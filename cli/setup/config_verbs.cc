@@ -26,7 +26,8 @@ Result<ConfigKind> ChosenConfigKind(const ConfigVerbOptions& options) {
       options.kind.empty() ? std::filesystem::path(options.file).stem().string() : options.kind);
   if (kind.has_value()) return *kind;
   return Fail(ErrorCode::kInvalidArgument,
-              "say which kind of file {} is: metaserver, chunkserver or client", options.file);
+              "specify the configuration type of {}: metaserver, chunkserver or client",
+              options.file);
 }
 
 Result<ExitCode> ScaffoldConfig(const ConfigVerbOptions& options, const Console& console) {
@@ -35,14 +36,14 @@ Result<ExitCode> ScaffoldConfig(const ConfigVerbOptions& options, const Console&
   if (options.metaservers.has_value()) {
     if (kind == ConfigKind::kMetaserver) {
       return Fail(ErrorCode::kInvalidArgument,
-                  "leave out --metaservers: a metaserver learns them from 'cairn cluster init'");
+                  "omit --metaservers: a metaserver gets its peers from 'cairn cluster init'");
     }
     ASSIGN_OR_RETURN(const std::vector<Address> addresses,
                      ParseAddresses(*options.metaservers, kMetaserverGrpcPort));
     for (const Address& address : addresses) {
       if (!address.unix_path.empty()) {
-        return Fail(ErrorCode::kInvalidArgument, "--metaservers: {} is a socket; give HOST[:PORT]",
-                    address.ToString());
+        return Fail(ErrorCode::kInvalidArgument,
+                    "--metaservers: {} is a socket; specify HOST[:PORT]", address.ToString());
       }
       std::string& text = metaservers.emplace_back(address.ToString());
       if (address.port == kMetaserverGrpcPort) text.resize(text.rfind(':'));
@@ -106,31 +107,34 @@ Result<ExitCode> ShowConfig(const ConfigVerbOptions& options, const Console& con
 }  // namespace
 
 void AddConfigVerbs(CLI::App& app, Action& chosen) {
-  CLI::App& config = *app.add_subcommand("config", "The configuration files of this host");
+  CLI::App& config =
+      *app.add_subcommand("config", "Generate, validate and show this host's configuration");
   config.require_subcommand(1);
   const auto options = std::make_shared<ConfigVerbOptions>();
   const auto add = [&](const char* name, const char* help, ConfigVerb run) -> CLI::App& {
     CLI::App& verb = *config.add_subcommand(name, help);
-    verb.add_option("kind", options->kind, "Which file: metaserver, chunkserver or client")
+    verb.add_option("kind", options->kind, "Configuration type: metaserver, chunkserver or client")
         ->check(CLI::IsMember({"metaserver", "chunkserver", "client"}))
         ->required();
-    verb.add_flag("--json", options->json, "Answer in JSON");
+    verb.add_flag("--json", options->json, "Print JSON");
     verb.callback([&chosen, options, run] {
       chosen = [options, run](const Console& console) { return run(*options, console); };
     });
     return verb;
   };
 
-  CLI::App& scaffold = add("scaffold", "Prints a file that explains every key", ScaffoldConfig);
+  CLI::App& scaffold =
+      add("scaffold", "Print a configuration template that documents every key", ScaffoldConfig);
   scaffold.add_option_function<std::string>(
       "--metaservers", [options](const std::string& text) { options->metaservers = text; },
-      "Set the key metaservers to these: HOST[:PORT],...");
+      "Set the 'metaservers' key: HOST[:PORT],...");
 
-  CLI::App& check = add("check", "Checks one file, or all files in /etc/cairn", CheckConfig);
+  CLI::App& check =
+      add("check", "Validate one configuration file, or all in /etc/cairn", CheckConfig);
   check.get_option("kind")->required(false);
   check.add_option("--file", options->file, "Check this file, not the one in /etc/cairn");
 
-  CLI::App& show = add("show", "Prints the values that a program would start with", ShowConfig);
+  CLI::App& show = add("show", "Print the effective configuration", ShowConfig);
   show.add_option("--file", options->file, "Read this file, not the one in /etc/cairn");
   show.add_flag("--origin", options->origin, "Show the file and line that each value comes from");
 }

@@ -59,7 +59,7 @@ void AddChunkserverVersions(const v1::GetStatusResponse& status, UpgradeState& s
 Result<UpgradeState> UpgradeStateOf(const Answers& answers) {
   const v1::GetStatusResponse& status = LeaderStatusIn(answers);
   if (!answers.best().Leads() || status.cluster_id().empty()) {
-    return Fail(ErrorCode::kUnavailable, "no metaserver leads a cluster; see 'cairn health'");
+    return Fail(ErrorCode::kUnavailable, "no metaserver leader; see 'cairn health'");
   }
   UpgradeState state{ClusterVersionFrom(status.cluster_version()), kMaxClusterVersion, {}};
   AddMetaserverVersions(answers, state);
@@ -71,7 +71,7 @@ Result<UpgradeState> UpgradeStateOf(const Answers& answers) {
 }
 
 const char* WhyItBlocks(const ServerVersion& server) {
-  if (!server.answers) return "does not answer: start it or remove it";
+  if (!server.answers) return "is unreachable: start it or remove it";
   if (server.supports == 0) return "has an unknown version: upgrade the metaservers first";
   return "runs an older release: upgrade and restart it";
 }

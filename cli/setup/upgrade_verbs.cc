@@ -96,8 +96,8 @@ void AddUpgradeVerbs(CLI::App& app, Action& chosen) {
 
   CLI::App& check = *upgrade.add_subcommand("check", "Show which version each server supports");
   check.footer(
-      "Exits with 0 if the upgrade can be finalized or has been, and with 6 if a server runs an\n"
-      "older release or does not answer.");
+      "Exits with 0 if the upgrade is finalized or ready to finalize, and with 6 if a server runs "
+      "an\nolder release or is unreachable.");
   AddClusterOptions(check, *options);
   check.callback([&chosen, options] {
     chosen = [options](const Console& console) { return CheckUpgrade(*options, console); };

@@ -130,7 +130,7 @@ Result<X509Pointer> Draft(EVP_PKEY* key, const std::string& common_name, int day
       X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate.get()), "CN", MBSTRING_UTF8,
                                  reinterpret_cast<const unsigned char*>(common_name.c_str()), -1,
                                  -1, 0) != 1) {
-    return Fail(SslFailure("cannot make a certificate for " + common_name));
+    return Fail(SslFailure("cannot create a certificate for " + common_name));
   }
   return certificate;
 }
@@ -204,8 +204,8 @@ TlsFiles CertificateFiles(const std::string& directory, const std::string& name)
 Result<std::vector<std::string>> ListCertificates(const std::string& directory) {
   const Result<std::vector<std::string>> files = PosixFiles().List(directory);
   if (!files && files.error().code() == ErrorCode::kNotFound) {
-    return Fail(ErrorCode::kNotFound, "{} does not exist; 'cairn tls issue' makes certificates",
-                directory);
+    return Fail(ErrorCode::kNotFound,
+                "{} does not exist; create certificates with 'cairn tls issue'", directory);
   }
   RETURN_IF_ERROR(files);
   std::vector<std::string> names;
@@ -225,7 +225,7 @@ Status CheckCertificateHost(const std::string& host) {
                        std::all_of(host.begin(), host.end(), allowed);
   if (is_name || IsIpAddress(host)) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument,
-                       "\"{}\" is neither a host name nor an IP address; give one for each --host",
+                       "\"{}\" is neither a host name nor an IP address; specify one per --host",
                        Printable(host));
 }
 
@@ -236,12 +236,12 @@ Result<CertificateAuthority> CertificateAuthority::Create(const std::string& dir
   for (const std::string& path : {files.key, files.certificate}) {
     if (!PosixFiles().Exists(path)) continue;
     return Fail(ErrorCode::kExists,
-                "{} exists and is kept; go on with 'cairn tls issue', or choose another --ca-dir",
+                "{} already exists; continue with 'cairn tls issue', or choose another --ca-dir",
                 path);
   }
   RETURN_IF_ERROR(MakeDirectoryWithMode(directory, 0700));
   const PrivateKeyPointer key(EVP_EC_gen("P-256"));
-  if (!key) return Fail(SslFailure("cannot make a key"));
+  if (!key) return Fail(SslFailure("cannot generate a key"));
   ASSIGN_OR_RETURN(const X509Pointer certificate, Draft(key.get(), common_name, days));
   if (!SignAsAuthority(certificate.get(), key.get())) {
     return Fail(SslFailure("cannot sign " + common_name));
@@ -255,8 +255,8 @@ Result<CertificateAuthority> CertificateAuthority::Load(const std::string& direc
   Result<CertificateFile> certificate = LoadCertificateFile("CA certificate", files.certificate);
   if (!certificate && certificate.error().code() == ErrorCode::kNotFound) {
     return Fail(ErrorCode::kNotFound,
-                "{} has no certificate authority; run this on the host that has it, give --ca-dir, "
-                "or begin a new cluster with 'cairn tls init-ca'",
+                "{} has no certificate authority; run this on the CA host, use --ca-dir, or create "
+                "a CA for a new cluster with 'cairn tls init-ca'",
                 directory);
   }
   CertificateAuthority authority;
@@ -267,7 +267,7 @@ Result<CertificateAuthority> CertificateAuthority::Load(const std::string& direc
   }
   if (authority.not_after() < SystemClock().WallNow().seconds) {
     return Fail(ErrorCode::kInvalidArgument,
-                "the authority {} expired on {}; make a new one with 'cairn tls init-ca'",
+                "the CA certificate {} expired on {}; create a new CA with 'cairn tls init-ca'",
                 files.certificate, CertificateTimeText(authority.not_after()));
   }
   return authority;
@@ -276,7 +276,7 @@ Result<CertificateAuthority> CertificateAuthority::Load(const std::string& direc
 Result<int64_t> CertificateAuthority::Issue(const CertificateRequest& request,
                                             const TlsFiles& files) const {
   const PrivateKeyPointer key(EVP_EC_gen("P-256"));
-  if (!key) return Fail(SslFailure("cannot make a key"));
+  if (!key) return Fail(SslFailure("cannot generate a key"));
   ASSIGN_OR_RETURN(const X509Pointer certificate,
                    Draft(key.get(), CommonNameFor(request.identity), request.days));
   if (!SignBy(certificate_.first(), key_.key.get(), request, certificate.get())) {
@@ -290,7 +290,7 @@ Result<int64_t> CertificateAuthority::Renew(const CertificateFile& old, int days
   // The new file is readable by everybody and holds only certificates.
   if (old.pem.find("PRIVATE KEY") != std::string::npos) {
     return Fail(ErrorCode::kInvalidArgument,
-                "{} also holds a private key; move that into a file of its own", old.path);
+                "{} also contains a private key; move the key to a separate file", old.path);
   }
   const X509Pointer renewed(X509_dup(old.first()));
   if (!renewed || !SetSerial(renewed.get()) || !SetValidity(renewed.get(), days) ||

@@ -27,12 +27,13 @@ Result<ExitCode> InitAuthority(const TlsInitCaOptions& options, const Console& c
 }  // namespace
 
 void AddTlsInitCaVerb(CLI::App& tls, Action& chosen) {
-  CLI::App& verb = *tls.add_subcommand("init-ca", "Creates the certificate authority of a cluster");
-  verb.footer("Run it once, on one host. It never replaces an existing authority.");
+  CLI::App& verb =
+      *tls.add_subcommand("init-ca", "Create the cluster's certificate authority (CA)");
+  verb.footer("Run this once, on one host. An existing CA is never replaced.");
   auto options = std::make_shared<TlsInitCaOptions>();
   AddCaDirectoryOption(verb, options->ca_directory);
   AddDaysOption(verb, options->days);
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return InitAuthority(*options, console); };
   });

@@ -67,13 +67,13 @@ Status InstallAuthority(const CertificateAuthority& authority, const TlsIssueOpt
   if (trusted && authority.IsAmong(*trusted)) return OkStatus();
   if (PosixFiles().Exists(files.key)) {
     return Status::Error(ErrorCode::kExists,
-                         "{} holds another authority and its key; choose another --out or --ca-dir",
+                         "{} contains a different CA and its key; choose another --out or --ca-dir",
                          options.out);
   }
   if (options.force) return authority.CopyTo(options.out);
   return Status::Error(
       ErrorCode::kExists,
-      "{} is not the authority in {}; check --ca-dir, or use --force to replace it", files.ca,
+      "{} does not match the CA in {}; check --ca-dir, or use --force to replace it", files.ca,
       options.ca_directory);
 }
 
@@ -102,15 +102,15 @@ Result<ExitCode> IssueCertificates(const TlsIssueOptions& options, const Console
 }  // namespace
 
 void AddTlsIssueVerb(CLI::App& tls, Action& chosen) {
-  CLI::App& verb = *tls.add_subcommand("issue", "Creates a key and a certificate for each role");
+  CLI::App& verb = *tls.add_subcommand("issue", "Issue a key and a certificate for each role");
   verb.footer(
-      "Writes ca.crt, ROLE.crt and ROLE.key. For another host, give --out and copy the files to "
-      "/etc/cairn/tls there. Keys of servers are given to the user cairn if it exists.");
+      "Writes ca.crt, ROLE.crt and ROLE.key. For another host, use --out and copy the files to "
+      "/etc/cairn/tls on that host. Server keys are owned by the user cairn, if it exists.");
   auto options = std::make_shared<TlsIssueOptions>();
   verb.add_option("role", options->roles,
-                  "metaserver, chunkserver, client or admin, or a list with commas")
+                  "One or more of metaserver, chunkserver, client and admin (comma-separated)")
       ->required();
-  verb.add_option("name", options->name, "Name of the holder, such as a host or a person")
+  verb.add_option("name", options->name, "Certificate name, such as a host or user name")
       ->required();
   verb.add_option("--host", options->hosts,
                   "DNS name or IP address, for other tools that check it; may be repeated")
@@ -118,8 +118,8 @@ void AddTlsIssueVerb(CLI::App& tls, Action& chosen) {
   AddCaDirectoryOption(verb, options->ca_directory);
   AddTlsDirectoryOption(verb, "--out", options->out);
   AddDaysOption(verb, options->days);
-  verb.add_flag("--force", options->force, "Replace files that exist");
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--force", options->force, "Overwrite existing files");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return IssueCertificates(*options, console); };
   });

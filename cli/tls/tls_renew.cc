@@ -16,7 +16,8 @@ Result<std::vector<CertificateFile>> LoadRenewable(const TlsRenewOptions& option
                                                    const CertificateAuthority& authority) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, ListCertificates(options.directory));
   if (names.empty()) {
-    return Fail(ErrorCode::kNotFound, "{} has no certificate to renew; 'cairn tls issue' makes one",
+    return Fail(ErrorCode::kNotFound,
+                "{} has no certificate to renew; create one with 'cairn tls issue'",
                 options.directory);
   }
   std::vector<CertificateFile> files;
@@ -25,8 +26,8 @@ Result<std::vector<CertificateFile>> LoadRenewable(const TlsRenewOptions& option
     ASSIGN_OR_RETURN(CertificateFile file, LoadCertificateFile("certificate", path));
     if (!authority.HasSigned(file)) {
       return Fail(ErrorCode::kWrongCluster,
-                  "{} is not signed by the authority in {}, so nothing was renewed; check "
-                  "--ca-dir, or replace it with 'cairn tls issue --force'",
+                  "{} is not signed by the CA in {}, so nothing was renewed; check --ca-dir, or "
+                  "replace it with 'cairn tls issue --force'",
                   path, options.ca_directory);
     }
     if (const auto identity = IdentityOfCertificate(file.first()); !identity) {
@@ -54,17 +55,16 @@ Result<ExitCode> RenewCertificates(const TlsRenewOptions& options, const Console
 }  // namespace
 
 void AddTlsRenewVerb(CLI::App& tls, Action& chosen) {
-  CLI::App& verb = *tls.add_subcommand("renew", "Extends every certificate in a directory");
+  CLI::App& verb = *tls.add_subcommand("renew", "Renew all certificates in a directory");
   verb.footer(
-      "Keys, roles and names stay as they are. Running servers and mounts load the new files by "
-      "themselves. For another host, copy its .crt files to the host of the authority, renew them "
-      "there and copy them back. ca.crt is not extended: an authority that expires is replaced "
-      "with a new one.");
+      "Keys, roles and names are unchanged. Running servers and mounts reload the files "
+      "automatically. For another host, copy its .crt files to the CA host, renew them there and "
+      "copy them back. ca.crt is not renewed: an expiring CA must be replaced.");
   auto options = std::make_shared<TlsRenewOptions>();
   AddTlsDirectoryOption(verb, "--tls-dir", options->directory);
   AddCaDirectoryOption(verb, options->ca_directory);
   AddDaysOption(verb, options->days);
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RenewCertificates(*options, console); };
   });

@@ -73,14 +73,14 @@ Result<ExitCode> ShowCertificates(const TlsStatusOptions& options, const Console
 }  // namespace
 
 void AddTlsStatusVerb(CLI::App& tls, Action& chosen) {
-  CLI::App& verb =
-      *tls.add_subcommand("status", "Checks this host's certificates and shows when they expire");
+  CLI::App& verb = *tls.add_subcommand(
+      "status", "Validate this host's certificates and show their expiry dates");
   verb.footer(
-      "Exits with 1 if a certificate is invalid. One that expires within 28 days is shown as "
-      "expiring. Keys are checked if the caller may read them.");
+      "Exits with 1 if a certificate is invalid. Certificates that expire within 28 days are shown "
+      "as expiring. Keys are checked if they are readable.");
   auto options = std::make_shared<TlsStatusOptions>();
   AddTlsDirectoryOption(verb, "--tls-dir", options->directory);
-  verb.add_flag("--json", options->json, "Answer in JSON");
+  verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return ShowCertificates(*options, console); };
   });

@@ -13,7 +13,7 @@ constexpr int kMostCertificateDays = 36500;
 
 // An unset shell variable must not put keys into the root directory.
 std::string RefuseEmptyDirectory(const std::string& directory) {
-  return directory.empty() ? "the name of the directory is empty" : "";
+  return directory.empty() ? "the directory name is empty" : "";
 }
 
 Json CertificatesJson(const std::vector<CertificateRow>& rows) {
@@ -37,20 +37,20 @@ Colour CertificateColour(const CertificateRow& row) {
 
 void AddCaDirectoryOption(CLI::App& verb, std::string& directory) {
   directory = "/etc/cairn/ca";
-  verb.add_option("--ca-dir", directory, "Directory of the authority's ca.crt and ca.key")
+  verb.add_option("--ca-dir", directory, "Directory containing ca.crt and ca.key")
       ->check(RefuseEmptyDirectory)
       ->capture_default_str();
 }
 
 void AddTlsDirectoryOption(CLI::App& verb, const std::string& flag, std::string& directory) {
   directory = "/etc/cairn/tls";
-  verb.add_option(flag, directory, "Directory of a host's ca.crt, ROLE.crt and ROLE.key")
+  verb.add_option(flag, directory, "Directory for a host's ca.crt, ROLE.crt and ROLE.key")
       ->check(RefuseEmptyDirectory)
       ->capture_default_str();
 }
 
 void AddDaysOption(CLI::App& verb, int& days) {
-  verb.add_option("--days", days, "Days from now until it expires")
+  verb.add_option("--days", days, "Validity period in days")
       ->transform(DurationAsNumber(std::chrono::days(1)))
       ->check(CLI::Range(1, kMostCertificateDays))
       ->capture_default_str();
@@ -80,14 +80,14 @@ void PrintCertificates(const std::vector<CertificateRow>& rows, bool json, const
 void WarnIfAuthorityEndsFirst(const std::vector<CertificateRow>& rows, int64_t authority_not_after,
                               const Console& console) {
   if (rows.empty() || rows.front().not_after <= authority_not_after) return;
-  console.err << "cairn: warning: the authority expires earlier, on "
+  console.err << "cairn: warning: the CA expires earlier, on "
               << CertificateTimeText(authority_not_after)
-              << ", and its certificates stop working then; replace it before that day\n";
+              << ", which invalidates its certificates; replace it before then\n";
 }
 
 void AddTlsVerbs(CLI::App& app, Action& chosen) {
   CLI::App& tls =
-      *app.add_subcommand("tls", "The cluster's certificate authority and certificates");
+      *app.add_subcommand("tls", "Manage the certificate authority and TLS certificates");
   tls.require_subcommand(1);
   AddTlsInitCaVerb(tls, chosen);
   AddTlsIssueVerb(tls, chosen);

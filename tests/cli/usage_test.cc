@@ -32,7 +32,7 @@ TEST_F(UsageTest, TheHelpListsTheVerbsInGroups) {
   EXPECT_EQ(Type({"--help"}), 0);
   EXPECT_THAT(out_.str(), testing::ContainsRegex("\nServers and disks:\n  server [^\n]*\n  disk "));
   // A new verb needs a group in cli/help.cc.
-  EXPECT_THAT(out_.str(), testing::ContainsRegex("\nOther verbs:\n  version [^\n]*\n  manual "
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("\nOther commands:\n  version [^\n]*\n  manual "
                                                  "[^\n]*\n  completion [^\n]*\n\n"));
 }
 
@@ -66,28 +66,33 @@ TEST_F(UsageTest, TheVersionIsAVerbAndAnOption) {
 TEST_F(UsageTest, AMistypedVerbGetsTheNearestOne) {
   EXPECT_EQ(Refusal({"help", "staus"}), Refusal({"staus"}));
   EXPECT_THAT(Refusal({"backup"}), testing::HasSubstr("cairn meta backup"));
-  EXPECT_EQ(Refusal({"staus"}), "cairn: no verb \"staus\"; did you mean \"status\"?\n");
-  EXPECT_EQ(Refusal({"sevrer", "ls"}), "cairn: no verb \"sevrer\"; did you mean \"server\"?\n");
-  EXPECT_EQ(Refusal({"scurb", "status"}), "cairn: no verb \"scurb\"; did you mean \"scrub\"?\n");
-  EXPECT_EQ(Refusal({"server", "sl"}), "cairn: no verb \"sl\"; did you mean \"ls\"?\n");
-  EXPECT_EQ(Refusal({"init"}), "cairn: no verb \"init\"; did you mean \"cairn cluster init\"?\n");
-  EXPECT_EQ(Refusal({"lock", "pick"}), "cairn: no verb \"pick\"; 'cairn lock --help' lists them\n");
+  EXPECT_EQ(Refusal({"staus"}), "cairn: unknown command \"staus\"; did you mean \"status\"?\n");
+  EXPECT_EQ(Refusal({"sevrer", "ls"}),
+            "cairn: unknown command \"sevrer\"; did you mean \"server\"?\n");
+  EXPECT_EQ(Refusal({"scurb", "status"}),
+            "cairn: unknown command \"scurb\"; did you mean \"scrub\"?\n");
+  EXPECT_EQ(Refusal({"server", "sl"}), "cairn: unknown command \"sl\"; did you mean \"ls\"?\n");
+  EXPECT_EQ(Refusal({"init"}),
+            "cairn: unknown command \"init\"; did you mean \"cairn cluster init\"?\n");
+  EXPECT_EQ(Refusal({"lock", "pick"}),
+            "cairn: unknown command \"pick\"; 'cairn lock --help' lists them\n");
 }
 
 TEST_F(UsageTest, AGroupAloneNamesItsVerbs) {
-  EXPECT_EQ(Refusal({"lock"}), "cairn: 'cairn lock' needs a verb first: run, ls, break\n");
+  EXPECT_EQ(Refusal({"lock"}), "cairn: 'cairn lock' requires a command: run, ls, break\n");
 }
 
 TEST_F(UsageTest, AMistypedOptionGetsTheNearestOne) {
   EXPECT_EQ(Refusal({"pool", "set", "--min-activ=2"}),
-            "cairn: no option \"--min-activ\"; did you mean \"--min-active\"?\n");
+            "cairn: unknown option \"--min-activ\"; did you mean \"--min-active\"?\n");
 }
 
 TEST_F(UsageTest, ANameInPlaceOfANumberIsToldWhereTheNumbersAre) {
-  EXPECT_EQ(Refusal({"disk", "drain", "hostA"}),
-            "cairn: disk: \"hostA\" is no disk number; 'cairn disk ls' shows them\n");
+  EXPECT_EQ(
+      Refusal({"disk", "drain", "hostA"}),
+      "cairn: disk: invalid value 'hostA': expected a valid disk number; see 'cairn disk ls'\n");
   EXPECT_EQ(Refusal({"layout", "set", ".", "--copies", "0"}),
-            "cairn: --copies: \"0\" is no number of copies; give 1 or more\n");
+            "cairn: --copies: invalid value '0': expected a number of copies; give 1 or more\n");
 }
 
 TEST_F(UsageTest, APermissionErrorNamesTheCommand) {
@@ -112,9 +117,9 @@ TEST_F(UsageTest, AFailureIsJsonTooWhenJsonIsAskedFor) {
 TEST_F(UsageTest, MetaserversThatAreAwayForOneReasonAreNamedTogether) {
   for (int number = 1; number <= 3; ++number) group_.Stop(number);
   EXPECT_EQ(Ask({"status"}), 5);
-  EXPECT_THAT(err_.str(),
-              testing::MatchesRegex("cairn: no metaserver answers: [0-9.:]+, [0-9.:]+, [0-9.:]+ "
-                                    ".connection refused; is cairn-metaserver running there..\n"));
+  EXPECT_THAT(err_.str(), testing::MatchesRegex(
+                              "cairn: no metaserver is reachable: [0-9.:]+, [0-9.:]+, [0-9.:]+ "
+                              ".connection refused; is cairn-metaserver running there..\n"));
 }
 
 }  // namespace

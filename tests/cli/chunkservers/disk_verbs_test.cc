@@ -148,7 +148,7 @@ TEST_F(DiskVerbsTest, ADrainWaitsUntilAllDisksAreEmpty) {
     }
   };
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "server 3: 3 groups left on it\nserver 3 is empty\n");
+  EXPECT_EQ(out_.str(), "server 3: 3 groups remaining\nserver 3 is empty\n");
   EXPECT_EQ(ServerOf(group_.Peek(kLeader), 4).active_groups(), 0u);
 }
 

@@ -33,7 +33,7 @@ class ServerDrainTest : public FleetTest {
 TEST_F(ServerDrainTest, WaitEndsWhenNoGroupNamesIt) {
   LoseGroups(3);
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "server 3: 3 groups left on it\nserver 3 is empty\n");
+  EXPECT_EQ(out_.str(), "server 3: 3 groups remaining\nserver 3 is empty\n");
   EXPECT_EQ(ServerOf(group_.Peek(kLeader), 3).state(), v1::SERVER_DRAINING);
 }
 
@@ -57,7 +57,7 @@ TEST_F(ServerDrainTest, TheLineTellsBytesAndTimeLeft) {
     repair.set_seconds_left(2);
   });
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}), 0) << err_.str();
-  EXPECT_THAT(out_.str(), StartsWith("server 3: 3 groups left on it; [######--------------] 33 %, "
+  EXPECT_THAT(out_.str(), StartsWith("server 3: 3 groups remaining; [######--------------] 33 %, "
                                      "2.0 MiB left, 1.0 MiB/s, about 2 s\n"));
 }
 
@@ -65,17 +65,17 @@ TEST_F(ServerDrainTest, WhatCannotMoveIsToldWhyUntilTheTimeout) {
   Wait("3 copies need 3 chunkservers, 2 of 3 are in service");
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait", "--timeout", "1"}), 5);
   EXPECT_EQ(err_.str(),
-            "cairn: server 3: 4 groups left on it; nothing moves: 3 copies need 3 chunkservers, 2 "
-            "of 3 are in service; the drain goes on\n");
-  EXPECT_THAT(out_.str(), HasSubstr("nothing moves: 3 copies need"));
+            "cairn: server 3: 4 groups remaining; stalled: 3 copies need 3 chunkservers, 2 "
+            "of 3 are in service; the drain continues\n");
+  EXPECT_THAT(out_.str(), HasSubstr("stalled: 3 copies need"));
 }
 
 TEST_F(ServerDrainTest, ATerminalGetsOneLineThatIsRewritten) {
   LoseGroups(3);
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}, true), 0) << err_.str();
   EXPECT_EQ(out_.str(),
-            "\r\x1b[Kserver 3: 3 groups left on it\r\x1b[Kserver 3: 2 groups left on it"
-            "\r\x1b[Kserver 3: 1 group left on it\r\x1b[Kserver 3 is empty\n");
+            "\r\x1b[Kserver 3: 3 groups remaining\r\x1b[Kserver 3: 2 groups remaining"
+            "\r\x1b[Kserver 3: 1 group remaining\r\x1b[Kserver 3 is empty\n");
 }
 
 TEST_F(ServerDrainTest, JsonIsOneObjectPerLineEvenOnATerminal) {
@@ -109,7 +109,7 @@ TEST_F(ServerDrainTest, ALeaderThatListsNobodyIsNotTakenForEmptiness) {
     }
   };
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "server 3: no leader answers\nserver 3 is empty\n");
+  EXPECT_EQ(out_.str(), "server 3: no leader is reachable\nserver 3 is empty\n");
 }
 
 TEST_F(ServerDrainTest, SomebodyElseMayEndIt) {
@@ -117,7 +117,7 @@ TEST_F(ServerDrainTest, SomebodyElseMayEndIt) {
     if (member.id == kLeader) ServerOf(member, 3).set_state(v1::SERVER_IN_SERVICE);
   };
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}), 1);
-  EXPECT_EQ(err_.str(), "cairn: server 3 is not draining any more\n");
+  EXPECT_EQ(err_.str(), "cairn: server 3 is no longer draining\n");
   AddServer(4);
   group_.on_status = [](FakeMember& member) {
     if (member.id != kLeader) return;
@@ -134,7 +134,7 @@ TEST_F(ServerDrainTest, AnOutageIsWaitedFor) {
     }
   };
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait", "--timeout", "2"}), 5);
-  EXPECT_EQ(err_.str(), "cairn: server 3: no leader answers; the drain goes on\n");
+  EXPECT_EQ(err_.str(), "cairn: server 3: no leader is reachable; the drain continues\n");
 }
 
 }  // namespace

@@ -99,7 +99,7 @@ TEST_F(ServerVerbsTest, WithoutALeaderLsShowAndDiskExitWithFiveWithinTwoSeconds)
     const Deadline limit = Deadline::After(2900ms);  // 1.3 s if the machine has nothing else to do
     EXPECT_EQ(Ask(verb), 5);
     EXPECT_FALSE(limit.Passed());
-    EXPECT_THAT(err_.str(), HasSubstr("only a leader hears the chunkservers"));
+    EXPECT_THAT(err_.str(), HasSubstr("no metaserver leader is reachable"));
   }
 }
 
@@ -168,7 +168,7 @@ TEST_F(ServerVerbsTest, RemoveTellsTheRefusalOfTheServerAndExitsWithSix) {
 TEST_F(ServerVerbsTest, RemoveSaysThatItIsGone) {
   AddServer(3);
   EXPECT_EQ(Ask({"server", "remove", "3"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "server 3 is out of the cluster; its process may be stopped\n");
+  EXPECT_EQ(out_.str(), "server 3 was removed from the cluster; you can now stop its process\n");
   EXPECT_EQ(Ask({"server", "remove", "3", "--json"}), 0);
   EXPECT_EQ(out_.str(), "{\"removed\":3,\"lost_groups\":0,\"doubted_groups\":0}\n");
 }
@@ -185,7 +185,8 @@ TEST_F(ServerVerbsTest, RemoveTellsWhatWasGivenUp) {
   EXPECT_EQ(Ask({"server", "remove", "3", "--give-up", "7"}), 0) << err_.str();
   EXPECT_EQ(given_up, 7u);
   EXPECT_THAT(out_.str(), HasSubstr("5 placement groups are lost"));
-  EXPECT_THAT(out_.str(), HasSubstr("2 placement groups go on once their other copies are back"));
+  EXPECT_THAT(out_.str(),
+              HasSubstr("2 placement groups resume once their other replicas are online"));
 }
 
 TEST_F(ServerVerbsTest, RemoveWhoseAnswerWasLostIsDoneIfTheServerIsGone) {

@@ -118,7 +118,7 @@ TEST_F(DevMetaserversTest, AServerThatEndsMeanwhileEndsTheWaiting) {
   group_->Pause(1);
   ASSERT_TRUE(PosixFiles().Remove(cluster_.PidFile({DevRole::kChunk, 2})).ok());
   const Deadline soon = Deadline::After(10s);
-  EXPECT_THAT(Up(60s).message(), HasSubstr("chunk2 ended"));
+  EXPECT_THAT(Up(60s).message(), HasSubstr("chunk2 exited"));
   EXPECT_FALSE(soon.Passed());
 }
 

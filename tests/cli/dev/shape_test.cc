@@ -142,7 +142,7 @@ TEST(ShapeTest, NoDifferingFlagIsAnsweredWithAWipe) {
     ShapeFlags flags;
     flags.*flag = 5;
     EXPECT_THAT(CheckSameShape(Sample(), flags).message(),
-                testing::AllOf(HasSubstr("out to start it"), testing::Not(HasSubstr("wipe"))));
+                testing::AllOf(HasSubstr(" to start it; "), testing::Not(HasSubstr("wipe"))));
   }
 }
 

@@ -42,7 +42,7 @@ TEST(GroupViewTest, OneThatDoesNotAnswerIsSilentButListed) {
 TEST(GroupViewTest, OneThatOnlyTheLeaderHearsIsToldApart) {
   const GroupView group = MakeGroupView({Silent(3), WithMatch(Member(1, 1), 3, 100)});
   EXPECT_EQ(group.Find(3)->role, "silent");
-  EXPECT_THAT(group.Find(3)->trouble, HasSubstr("answers the leader"));
+  EXPECT_THAT(group.Find(3)->trouble, HasSubstr("reachable from the leader"));
 }
 
 // This host reaches the leader alone; the group works.

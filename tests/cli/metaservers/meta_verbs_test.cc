@@ -61,7 +61,7 @@ TEST_F(MetaVerbsTest, LsHasOneRowForEachMemberEvenIfItIsSilent) {
 TEST_F(MetaVerbsTest, LsOfNobodyExitsWithFive) {
   for (int number = 1; number <= 3; ++number) group_.Stop(number);
   EXPECT_EQ(Ask({"meta", "ls"}), 5);
-  EXPECT_THAT(err_.str(), StartsWith("cairn: no metaserver answers"));
+  EXPECT_THAT(err_.str(), StartsWith("cairn: no metaserver is reachable"));
 }
 
 TEST_F(MetaVerbsTest, AddGoesOnUntilTheNewOneVotes) {
@@ -94,8 +94,8 @@ TEST_F(MetaVerbsTest, AddOfWhatDoesNotAnswerByGrpcIsRefusedBeforeTheGroupIsAsked
   };
   newcomer_.Stop(1);
   EXPECT_EQ(Add({"127.0.0.1:9000"}), 3);
-  EXPECT_THAT(err_.str(),
-              HasSubstr("no metaserver answers by gRPC at " + newcomer_.AddressOf(1).ToString()));
+  EXPECT_THAT(err_.str(), HasSubstr("no metaserver is reachable by gRPC at " +
+                                    newcomer_.AddressOf(1).ToString()));
   EXPECT_EQ(Ask({"meta", "add", "no-such-host.invalid:9000"}), 3);
   EXPECT_THAT(err_.str(), HasSubstr("no-such-host.invalid:7401"));
   EXPECT_FALSE(asked);
@@ -112,7 +112,7 @@ TEST_F(MetaVerbsTest, AddThatTakesTooLongSaysHowFarItIs) {
   };
   EXPECT_EQ(Add({"new-host", "--timeout", "1"}), 5);
   EXPECT_THAT(err_.str(),
-              HasSubstr("metaserver 4 does not vote yet (learner, 100 entries behind)"));
+              HasSubstr("metaserver 4 is not a voter yet (learner, 100 entries behind)"));
 }
 
 TEST_F(MetaVerbsTest, AddOfOneThatBelongsToAnotherClusterIsRefused) {
@@ -133,7 +133,7 @@ TEST_F(MetaVerbsTest, RemoveGoesOnUntilItIsGone) {
     return step;
   };
   EXPECT_EQ(Ask({"meta", "remove", "3"}), 0) << err_.str();
-  EXPECT_THAT(out_.str(), StartsWith("metaserver 3 is out of the group"));
+  EXPECT_THAT(out_.str(), StartsWith("metaserver 3 was removed from the group"));
 }
 
 TEST_F(MetaVerbsTest, RemoveOfWhatIsNoMemberExitsWithThreeUnlessWeRemovedIt) {
@@ -207,14 +207,14 @@ TEST_F(MetaVerbsTest, TransferToWhoeverIsFurthestWaitsForAnotherLeader) {
   };
   EXPECT_EQ(Ask({"meta", "transfer-leader", "--wait"}), 0) << err_.str();
   election.join();
-  EXPECT_EQ(out_.str(), "metaserver 2 leads\n");
+  EXPECT_EQ(out_.str(), "metaserver 2 is the leader\n");
 }
 
 TEST_F(MetaVerbsTest, TransferToTheOneThatLeadsIsDoneAlready) {
   group_.BeFounded("c", 2);
   group_.on_transfer = [](const auto&) { return Status(ErrorCode::kNotFound, "no other voter"); };
   EXPECT_EQ(Ask({"meta", "transfer-leader", "2"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "metaserver 2 leads\n");
+  EXPECT_EQ(out_.str(), "metaserver 2 is the leader\n");
   EXPECT_EQ(Ask({"meta", "transfer-leader", "9"}), 3);
 }
 
@@ -229,7 +229,7 @@ TEST_F(MetaVerbsTest, TransferWhoseAnswerWasLostIsDoneIfTheTargetLeads) {
   };
   EXPECT_EQ(Ask({"meta", "transfer-leader", "3", "--wait"}), 0) << err_.str();
   election.join();
-  EXPECT_EQ(out_.str(), "metaserver 3 leads\n");
+  EXPECT_EQ(out_.str(), "metaserver 3 is the leader\n");
 }
 
 TEST_F(MetaVerbsTest, TransferDuringAnElectionIsFromTheOneThatWinsIt) {
@@ -242,7 +242,7 @@ TEST_F(MetaVerbsTest, TransferDuringAnElectionIsFromTheOneThatWinsIt) {
   EXPECT_EQ(Ask({"meta", "transfer-leader", "--wait"}), 0) << err_.str();
   first.join();
   second.join();
-  EXPECT_EQ(out_.str(), "metaserver 3 leads\n");
+  EXPECT_EQ(out_.str(), "metaserver 3 is the leader\n");
 }
 
 TEST_F(MetaVerbsTest, EqualHashesExitWithZero) {
@@ -269,7 +269,7 @@ TEST_F(MetaVerbsTest, AMemberThatHasNotComeSoFarIsWaitedForThenExitsWithSeven) {
   SetHashes({0xabc, 0xabc});
   // The leader must answer within the same time, also on a busy machine.
   EXPECT_EQ(Ask({"meta", "hash", "--timeout", "4"}), 7);
-  EXPECT_THAT(err_.str(), HasSubstr("metaserver 3 did not say"));
+  EXPECT_THAT(err_.str(), HasSubstr("metaserver 3 did not report a hash"));
   std::thread late([this] { SetHashes({0xabc, 0xabc, 0xabc}); });
   EXPECT_EQ(Ask({"meta", "hash"}), 0) << err_.str();
   late.join();

@@ -117,9 +117,9 @@ TEST_F(ClusterInitTest, AFailureTellsTheIdThatSomeHaveByNow) {
 
 TEST_F(ClusterInitTest, TakesEachAddressOnce) {
   EXPECT_EQ(Init("a,b,a"), 2);
-  EXPECT_EQ(err_.str(), "cairn: --meta: a:7400 is named twice\n");
+  EXPECT_EQ(err_.str(), "cairn: --meta: a:7400 is listed twice\n");
   EXPECT_EQ(Init("a:1/9,a:2/9,a:3"), 2);
-  EXPECT_EQ(err_.str(), "cairn: --meta: a:9 is named twice\n");
+  EXPECT_EQ(err_.str(), "cairn: --meta: a:9 is listed twice\n");
 }
 
 TEST_F(ClusterInitTest, TakesOneThreeOrFive) {

@@ -49,7 +49,7 @@ TEST_F(TlsVerbsTest, AnAuthorityIsNeverReplaced) {
   ASSERT_EQ(Tls({"init-ca", "--ca-dir", tls_, "--json"}), ExitCode::kOk);
   const std::string first = out_.str();
   EXPECT_EQ(Tls({"init-ca", "--ca-dir", tls_}), ExitCode::kFailed);
-  EXPECT_THAT(err_.str(), HasSubstr("ca.key exists and is kept"));
+  EXPECT_THAT(err_.str(), HasSubstr("ca.key already exists"));
   EXPECT_EQ(Issue({"client", "web", "--force"}), ExitCode::kFailed);
   EXPECT_EQ(first, fmt::format("[{}]\n", Json(tls_ + "/ca.crt", "ca", "created")));
 }
@@ -84,7 +84,7 @@ TEST_F(TlsVerbsTest, OnlyServersServeAndOnlyMetaserversHaveTheGrpcName) {
 
 TEST_F(TlsVerbsTest, ACertificateThatOutlastsItsAuthorityGetsAWarning) {
   ASSERT_EQ(Issue({"client", "web", "--days", "9000"}), ExitCode::kOk);
-  EXPECT_THAT(err_.str(), HasSubstr("the authority expires earlier"));
+  EXPECT_THAT(err_.str(), HasSubstr("the CA expires earlier"));
   ASSERT_EQ(Renew(), ExitCode::kOk);
   EXPECT_EQ(err_.str(), "");
 }
