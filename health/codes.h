@@ -1,4 +1,4 @@
-// Made from health/codes.toml by scripts/make_health_codes.py. Do not edit.
+// Generated from health/codes.toml by scripts/make_health_codes.py. Do not edit.
 #pragma once
 
 namespace cairn {

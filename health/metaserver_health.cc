@@ -19,28 +19,28 @@ std::string NameOf(const MemberView& member) {
 std::string WhyDown(const MemberView& member) {
   if (member.role == "unborn") {
     return fmt::format(
-        "its directory is empty: it is not the member it was; take it out with "
-        "'cairn meta remove {}' and in again with 'cairn meta add'",
+        "its data directory is empty; remove it with 'cairn meta remove {}', then add it again "
+        "with 'cairn meta add'",
         member.server);
   }
-  return member.trouble.empty() ? "does not answer" : "does not answer: " + member.trouble;
+  return member.trouble.empty() ? "unreachable" : "unreachable: " + member.trouble;
 }
 
 void DiagnoseGroup(const GroupView& group, std::vector<v1::HealthItem>& items) {
   if (group.voters() == 0 && !group.members.empty()) {
     items.push_back(MakeHealthItem(HealthCode::kMetaUnborn, "metaservers",
-                                   "none of the metaservers that answer belongs to a cluster: "
-                                   "never founded, or their directories are lost"));
+                                   "no reachable metaserver belongs to a cluster: the cluster is "
+                                   "not initialized, or the data directories are lost"));
   }
   if (group.voters() > 0 && !group.HasQuorum()) {
     items.push_back(MakeHealthItem(
         HealthCode::kMetaNoQuorum, "metaservers",
-        fmt::format("{} of {} answer, {} are needed: all requests wait", group.answering_voters(),
-                    group.voters(), group.voters() / 2 + 1)));
+        fmt::format("{} of {} are reachable, and a quorum needs {}: requests are blocked",
+                    group.answering_voters(), group.voters(), group.voters() / 2 + 1)));
   }
   if (group.voters() > 0 && group.leader == 0) {
     items.push_back(MakeHealthItem(HealthCode::kMetaNoLeader, "metaservers",
-                                   "none of those that answer knows a leader: nothing is served"));
+                                   "no leader is elected: requests are blocked"));
   }
 }
 
@@ -60,9 +60,9 @@ void DiagnoseMember(const MemberView& member, std::vector<v1::HealthItem>& items
 
 void DiagnoseRoom(const MemberView& member, std::vector<v1::HealthItem>& items) {
   if (IsFull(member.disk_total_bytes, member.disk_writable_bytes)) {
-    items.push_back(
-        MakeHealthItem(HealthCode::kMetaFull, NameOf(member),
-                       "its disk is full: while it leads new files are refused, removing works"));
+    items.push_back(MakeHealthItem(
+        HealthCode::kMetaFull, NameOf(member),
+        "its disk is full: while it is the leader, files can be deleted but not created"));
   } else if (IsNearFull(member.disk_total_bytes, member.disk_writable_bytes)) {
     items.push_back(
         MakeHealthItem(HealthCode::kMetaNearFull, NameOf(member),

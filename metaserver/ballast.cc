@@ -50,9 +50,9 @@ void Ballast::GiveUp(uint64_t available_bytes) {
   is_whole_ = false;
   is_given_up_ = true;
   if (!files_.Exists(path_)) return;
-  LOG_WARN("the disk is full, only what removes something is taken left_bytes={}", available_bytes);
+  LOG_WARN("the disk is full, accepting only deletions left_bytes={}", available_bytes);
   const Result<bool> removed = RemoveBallast(files_, directory_);
-  if (!removed) LOG_WARN("the room kept for that is not given up error={}", removed.error());
+  if (!removed) LOG_WARN("cannot release reserved disk space error={}", removed.error());
 }
 
 void Ballast::Take(uint64_t size_bytes) {
@@ -61,9 +61,9 @@ void Ballast::Take(uint64_t size_bytes) {
     next_attempt_ = Deadline::After(kBallastRetryTime);
     return;
   }
-  if (!taken.ok()) LOG_WARN("no room is kept for a full disk error={}", taken);
+  if (!taken.ok()) LOG_WARN("cannot reserve emergency disk space error={}", taken);
   is_whole_ = true;  // or cannot be: this is not tried again
-  if (is_given_up_.exchange(false)) LOG_INFO("there is room on the disk again");
+  if (is_given_up_.exchange(false)) LOG_INFO("disk space is available again");
 }
 
 void Ballast::Start() {

@@ -42,7 +42,7 @@ DiskSpace DiskReserve::Space() {
   if (space.has_value()) {
     space_ = *space;
   } else {
-    LOG_WARN("room on the metaserver's disk is not known error={}", space.error());
+    LOG_WARN("cannot determine free space on the metadata disk error={}", space.error());
   }
   return space_;
 }
@@ -67,14 +67,14 @@ Status DiskReserve::Admit(const v1::Command& command) {
   const uint64_t reserve = MetadataReserveOf(space.total_bytes);
   if (StoresAcceptedWrites(command)) {
     if (space.available_bytes >= reserve / 4) return OkStatus();
-    return {ErrorCode::kBusy, "writes wait for space on the metaserver's disk"};
+    return {ErrorCode::kBusy, "writes are waiting for space on the metaserver's disk"};
   }
   if (IsNeededToReadOrFree(command) && space.available_bytes >= reserve / 3) return OkStatus();
   const uint64_t needed = need == RoomNeeded::kAddsRows ? reserve : reserve / 2;
   if (space.available_bytes >= needed && !IsGivenUp()) return OkStatus();
   return Status::Error(AwaitsDataDisk() ? ErrorCode::kBusy : ErrorCode::kNoSpace,
-                       "the metaserver's disk is full: the {} bytes left are reserved",
-                       space.available_bytes);
+                       "the metaserver's disk is full: the remaining {} MiB are reserved",
+                       space.available_bytes >> 20);
 }
 
 void DiskReserve::OnFullDataDisk() {

@@ -28,7 +28,8 @@ namespace cairn {
 namespace {
 
 constexpr uint64_t kAttemptsPerWarning = 60;
-constexpr std::string_view kPauseText = "the metaserver pauses, and comes back by itself";
+constexpr std::string_view kPauseText =
+    "metaserver paused by a resource shortage; it will resume automatically";
 
 // Blocked in all threads from now on; taken by WaitForSignal().
 sigset_t BlockSignals() {
@@ -114,7 +115,7 @@ int Export(const std::string& directory) {
 int main(int argc, char** argv) {
   cairn::SkipLockOrderChecks();
   const cairn::ServerCommandLine line = cairn::ParseServerCommandLine(
-      "metaserver", "Cairn metaserver: keeps the namespace and the cluster map",
+      "metaserver", "Cairn metaserver: stores the namespace and the cluster map",
       {argv, argv + argc});
   if (line.exit_code) return *line.exit_code;
   if (!line.export_directory.empty()) return cairn::Export(line.export_directory);

@@ -338,7 +338,7 @@ void AppliedState::StopIfBroken(const Status& status) {
 // For want of descriptors (kUnavailable) no other member is asked: it may lack them as well.
 void AppliedState::GiveUpLeading(const Status& cause) {
   if (log_ == nullptr || cause.code() == ErrorCode::kUnavailable || !hand_overs_.IsDue()) return;
-  LOG_ERROR("metadata cannot be read from this disk, somebody else should lead error={}", cause);
+  LOG_ERROR("metadata cannot be read from this disk, giving up leadership error={}", cause);
   log_->HandOver();
 }
 
@@ -346,14 +346,14 @@ void AppliedState::GiveUpLeading(const Status& cause) {
 // while the disk is about to be full. Somebody whose disk has room should lead meanwhile.
 void AppliedState::AwaitRoom() {
   if (reserve_ == nullptr || reserve_->HasRoomToApply()) return;
-  LOG_ERROR("the disk is full, nothing is applied until there is room");
+  LOG_ERROR("the disk is full, changes are not applied until space is freed");
   while (!reserve_->HasRoomToApply()) {
     log_->HandOver();
     absl::MutexLock lock(&stop_mu_);
     const auto stopped = [this]() ABSL_SHARED_LOCKS_REQUIRED(stop_mu_) { return stopped_; };
     if (AwaitUntil(stop_mu_, absl::Condition(&stopped), Deadline::After(kLookForRoom))) break;
   }
-  if (reserve_->HasRoomToApply()) LOG_INFO("there is room on the disk again");
+  if (reserve_->HasRoomToApply()) LOG_INFO("disk space is available again");
 }
 
 std::string AppliedState::ApplyEntry(const LogEntry& entry, MetadataTransaction& txn) {
@@ -407,12 +407,14 @@ Status AppliedState::Install(const raft::SnapshotPoint& point, RowSource& rows) 
   RETURN_IF_ERROR(FillStore(rows, *store));
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*store->View()));
   if (state.applied_index() != point.index.value || state.applied_term() != point.term.value) {
-    return Status::Error(ErrorCode::kCorruption, "a snapshot of {} that says it is of {}",
+    return Status::Error(ErrorCode::kCorruption,
+                         "the Raft snapshot for index {} contains the state at index {}",
                          point.index, state.applied_index());
   }
   ASSIGN_OR_RETURN(const uint64_t hash, HashOf(*store->View()));
   if (hash != state.state_hash()) {
-    return Status::Error(ErrorCode::kCorruption, "a snapshot of {} whose rows are not its state's",
+    return Status::Error(ErrorCode::kCorruption,
+                         "the Raft snapshot for index {} does not match its state hash",
                          point.index);
   }
   RETURN_IF_ERROR(home_->Switch());

@@ -300,7 +300,7 @@ Status RunningMetaserver::Start(const MetaserverConfig& config) {
   metadata_->snapshots().loop().Start();
   grpc_->SetServing(true);
   LOG_INFO("metaserver started cluster={} incarnation={} frames_port={} grpc_port={}",
-           directory_->has_identity() ? directory_->identity().cluster_id : "(not founded)",
+           directory_->has_identity() ? directory_->identity().cluster_id : "(not initialized)",
            directory_->incarnation(), port(), grpc_port());
   return OkStatus();
 }
@@ -335,8 +335,7 @@ Status RunningMetaserver::RememberDiskFailure(const Status& cause) {
     verdict = RecordEnd(cause);
   }
   if (verdict.recorded.ok()) return verdict.cause;
-  LOG_ERROR("the failure of the disk cannot be recorded, the server ends reason={}",
-            verdict.recorded);
+  LOG_ERROR("cannot record the disk failure, exiting reason={}", verdict.recorded);
   std::_Exit(EXIT_FAILURE);
 }
 
@@ -366,12 +365,12 @@ Status RunningMetaserver::OpenState(const MetaserverConfig& config) {
   const std::string log = config.directory + "/log";
   ASSIGN_OR_RETURN(const bool has_log, LogStorage::Exists(files(), log));
   if (directory_->has_identity() && !has_log) {
-    return Status::Error(ErrorCode::kCorruption,
-                         "{} has lost its log and is metaserver {} no more. Keep the directory: it "
-                         "may hold the last copy of the metadata. If 'cairn meta ls' shows a "
-                         "leader, the others have everything: remove that member, and add one "
-                         "with a new directory",
-                         config.directory, directory_->identity().server);
+    return Status::Error(
+        ErrorCode::kCorruption,
+        "{} has lost its log and can no longer run as metaserver {}. Keep the directory: it may "
+        "hold the last copy of the metadata. If 'cairn meta ls' shows a leader, the others have "
+        "all metadata: remove this member, and add one with a new directory",
+        config.directory, directory_->identity().server);
   }
   RaftNodeOptions options;
   options.directory = log;
@@ -567,7 +566,8 @@ void RunningMetaserver::AskLeaderForRevision(
     feed ? done(feed->newest()) : done(Fail(feed.error()));
   };
   const std::shared_ptr<Channel> leader = ChannelToOtherLeader();
-  if (leader == nullptr) return done(Fail(ErrorCode::kNotLeader, "no other metaserver leads"));
+  if (leader == nullptr)
+    return done(Fail(ErrorCode::kNotLeader, "no other metaserver is the leader"));
   leader->CallAsync(v1::ADMIN_GET_FEED, v1::GetFeedRequest(), {}, Deadline::After(kReach), finish);
 }
 

@@ -28,7 +28,7 @@ void SessionTicker::Tick() {
   parts_.tokens->RotateIfDue();
   keeper.TendLeases(keeper.AwaitsFences() ? parts_.passed_fences() : 0);
   if (const Status status = parts_.locks->RunOnce(); !status.ok()) {
-    LOG_WARN("locks of dead mounts are not passed on error={}", status);
+    LOG_WARN("cannot release the locks of expired sessions error={}", status);
   }
   if (!next_session_look_.Passed()) return;
   next_session_look_ = Deadline::After(kLookAtSessionsEvery);

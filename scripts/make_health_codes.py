@@ -9,7 +9,7 @@ import tomllib
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 MANUAL = "docs/operations/health.md"
-NOTICE = "Made from health/codes.toml by scripts/make_health_codes.py. Do not edit."
+NOTICE = "Generated from health/codes.toml by scripts/make_health_codes.py. Do not edit."
 SEVERITIES = ("warning", "error", "warning or error")
 LINK = re.compile(r"\[([^\]]+)\]\(([^)]+)\)")
 MANUAL_TABLE = re.compile(r"^\| code \|.*\n(?:\|.*\n)+", re.MULTILINE)

@@ -28,11 +28,12 @@ template <typename Source, typename Page, typename Make>
 Result<Page> BackupService::ServePage(std::map<std::string, Job<Source, Page>>& jobs,
                                       const std::string& id, uint64_t page, const Make& make) {
   if (id.empty() || id.size() > kMaxJobIdBytes) {
-    return Fail(ErrorCode::kInvalidArgument, "an id has 1 to {} bytes", kMaxJobIdBytes);
+    return Fail(ErrorCode::kInvalidArgument, "invalid job id: must be 1 to {} bytes long",
+                kMaxJobIdBytes);
   }
   if (!jobs.contains(id)) {
     if (!parts_.state->Serves()) {
-      return Fail(ErrorCode::kNotLeader, "this metaserver does not lead");
+      return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
     }
     if (page != 0) {
       return Fail(ErrorCode::kNotFound,
@@ -42,7 +43,8 @@ Result<Page> BackupService::ServePage(std::map<std::string, Job<Source, Page>>& 
       std::erase_if(jobs, [](const auto& entry) { return entry.second.source == nullptr; });
     }
     if (jobs.size() >= kMostJobs) {
-      return Fail(ErrorCode::kBusy, "{} such commands are running; try again later", kMostJobs);
+      return Fail(ErrorCode::kBusy,
+                  "{} backup or restore commands are already running; try again later", kMostJobs);
     }
     std::unique_ptr<Source> source = make();
     RETURN_IF_ERROR(source->Begin());
@@ -81,7 +83,7 @@ Result<v1::CheckRestoreResponse> BackupService::Check(const v1::CheckRestoreRequ
 Result<v1::LoadSnapshotResponse> BackupService::Load(const v1::LoadSnapshotRequest& request) {
   const Group group = group_();
   if (group.cluster_id.empty()) {
-    return Fail(ErrorCode::kNotLeader, "this metaserver is in no group yet");
+    return Fail(ErrorCode::kNotLeader, "this metaserver has not joined a group yet");
   }
   // A cluster in service may have older members, which must not find this command in their log.
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
@@ -91,7 +93,8 @@ Result<v1::LoadSnapshotResponse> BackupService::Load(const v1::LoadSnapshotReque
                 group.cluster_id);
   }
   if (request.record().header().state().cluster_version() > kMaxClusterVersion) {
-    return Fail(ErrorCode::kNotSupported, "the backup is of a newer release; upgrade first");
+    return Fail(ErrorCode::kNotSupported,
+                "the backup was created by a newer release; upgrade first");
   }
   v1::Command command;
   v1::RestoreCommand::Load& load = *command.mutable_restore()->mutable_load();

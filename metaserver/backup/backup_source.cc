@@ -23,7 +23,8 @@ constexpr size_t kBackupBlockBytes = size_t{512} << 10;
 Status BackupSource::Begin() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   if (map->restoring) return RestoreNotConfirmed();
-  if (map->cluster_id.empty()) return Status(ErrorCode::kNotFound, "there is no cluster to save");
+  if (map->cluster_id.empty())
+    return Status(ErrorCode::kNotFound, "nothing to back up: the cluster is not initialized");
   // The disks may have been written in any epoch of outdated rows. Without epochs in the backup,
   // a restore takes no chunk for unchanged.
   if (!map->newer_disk.empty() || !guard_.CheckCurrent().ok()) return OkStatus();
@@ -55,8 +56,10 @@ Status BackupSource::DropUnconfirmedEpochs() {
     if (!guard_.IsConfirmed(group, *map)) dropped += epochs_.erase(id);
   }
   if (dropped > 0) {
-    LOG_WARN("no disk confirms some groups, a restore will list their files as changed groups={}",
-             dropped);
+    LOG_WARN(
+        "placement groups not confirmed by any disk, a restore will list their files as changed "
+        "groups={}",
+        dropped);
   }
   return OkStatus();
 }
@@ -65,7 +68,7 @@ Status BackupSource::ReadHeader(v1::SnapshotHeader& header) {
   const Term term = state_.ServingTerm();
   std::unique_ptr<ReadView> view = state_.View();
   if (term == Term() || !state_.LeaseHolds(term)) {
-    return Status(ErrorCode::kNotLeader, "this metaserver is not sure that it leads");
+    return Status(ErrorCode::kNotLeader, "this metaserver cannot confirm its leadership");
   }
   RETURN_IF_ERROR(DropUnconfirmedEpochs());
   ASSIGN_OR_RETURN(*header.mutable_state(), LoadState(*view));
@@ -83,7 +86,7 @@ Result<v1::SnapshotBlock> ReadBackupBlock(RowSource& rows, const std::map<PgId, 
     if (!found) break;
     const RowKind* kind = FindRowKind(row.key());
     if (kind == nullptr) {
-      return Fail(ErrorCode::kCorruption, "the metadata holds a row of the unknown kind \"{}\"",
+      return Fail(ErrorCode::kCorruption, "the metadata contains a row of unknown type \"{}\"",
                   Printable(row.key().substr(0, 1)));
     }
     if (!kind->is_in_backup) continue;

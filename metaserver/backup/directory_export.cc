@@ -42,7 +42,7 @@ Result<IdentityFile> LoadMetaserverIdentity(const std::string& directory) {
   RETURN_IF_ERROR(files.List(directory));
   if (!files.Exists(directory + "/identity")) {
     return Fail(ErrorCode::kInvalidArgument,
-                "{} is not the directory of a metaserver: it has no file 'identity'", directory);
+                "{} is not a metaserver directory: the file 'identity' is missing", directory);
   }
   ASSIGN_OR_RETURN(IdentityFile file, LoadIdentityFile(files, directory));
   if (file.role != kMetaserverRole) {
@@ -50,7 +50,7 @@ Result<IdentityFile> LoadMetaserverIdentity(const std::string& directory) {
                 directory, file.role);
   }
   if (file.identity.cluster_id.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, "the metaserver of {} has never been in a cluster",
+    return Fail(ErrorCode::kInvalidArgument, "the metaserver in {} has never joined a cluster",
                 directory);
   }
   return file;
@@ -68,9 +68,9 @@ Result<IdentityFile> CopyStateAndLog(const std::string& directory, const std::st
     std::filesystem::copy(from, std::filesystem::path(scratch) / name,
                           std::filesystem::copy_options::recursive, error);
     if (!error) continue;
-    return Fail(Status::FromErrno(
-        error.value(),
-        fmt::format("copy {} to {} ($TMPDIR chooses that place)", from.string(), scratch)));
+    return Fail(Status::FromErrno(error.value(),
+                                  fmt::format("copy {} to {} (set $TMPDIR to use another location)",
+                                              from.string(), scratch)));
   }
   return file;
 }
@@ -79,7 +79,7 @@ Status CheckRowsAgainstHash(const ReadView& view) {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   ASSIGN_OR_RETURN(const uint64_t hash, HashOf(view));
   if (hash == state.state_hash()) return OkStatus();
-  return Status(ErrorCode::kCorruption, "its rows do not match their hash");
+  return Status(ErrorCode::kCorruption, "metadata checksum mismatch");
 }
 
 // The metaserver may have stopped while it installed a snapshot from its leader.
@@ -126,7 +126,8 @@ Status ReplayWholeLog(const std::string& directory, StateMachine& machine,
   header.mutable_origin()->set_unapplied_entries(machine.Applied().index.value - start.index.value);
   RETURN_IF_ERROR(FindLastChange(*log, header));
   if (log->lost() <= log->last_index()) return OkStatus();
-  return Status::Error(ErrorCode::kCorruption, "its log once reached entry {}", log->lost());
+  return Status::Error(ErrorCode::kCorruption,
+                       "its log is truncated: it previously reached entry {}", log->lost());
 }
 
 // Notes damage in the header and goes on, because the state is sound without the rest.
@@ -150,9 +151,9 @@ Status CompleteHeader(const ReadView& view, const IdentityFile& file, v1::Snapsh
   ASSIGN_OR_RETURN(*header.mutable_state(), LoadState(view));
   const v1::StateRecord& state = header.state();
   if (state.has_restore()) {
-    return Status(ErrorCode::kInvalidArgument,
-                  "it holds a restore that has not been confirmed; begin again from the backup "
-                  "or the directory that was restored");
+    return Status(
+        ErrorCode::kInvalidArgument,
+        "it contains an unconfirmed restore; start again from the original backup or directory");
   }
   if (state.cluster_id() != file.identity.cluster_id) {
     return Status::Error(ErrorCode::kCorruption, "it holds no metadata of cluster {}",
@@ -206,7 +207,7 @@ Status ExportDirectory(const std::string& directory, const std::string& scratch,
   if (status.ok()) return status;
   const bool damaged = status.code() == ErrorCode::kCorruption;
   return Status::Error(status.code(), "{} {}: {}{}", directory,
-                       damaged ? "is damaged" : "cannot be used", status.message(),
+                       damaged ? "is corrupt" : "cannot be used", status.message(),
                        damaged ? "; use another metaserver's directory, or restore a backup" : "");
 }
 

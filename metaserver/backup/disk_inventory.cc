@@ -26,8 +26,9 @@ Result<Response> CallDiskAndWait(const v1::ServerRecord& disk, const Start& star
   });
   pending->Wait();
   if (answer.has_value()) return answer;
-  return Fail(ErrorCode::kBusy, "disk {} on {} failed ({}); run the command again once it is back",
-              disk.id(), disk.host(), answer.error().message());
+  return Fail(ErrorCode::kBusy,
+              "disk {} on {} failed ({}); run the command again when it is online", disk.id(),
+              disk.host(), answer.error().message());
 }
 
 }  // namespace
@@ -55,7 +56,7 @@ Status DiskInventory::FetchPage(Cursor& cursor) {
     cursor.last = IdOfStored(chunk);
   }
   if (valid) return OkStatus();
-  return Status::Error(ErrorCode::kCorruption, "disk {} sent an unusable list of its chunks",
+  return Status::Error(ErrorCode::kCorruption, "disk {} sent an invalid chunk list",
                        cursor.disk.id());
 }
 

@@ -22,7 +22,7 @@ constexpr size_t kRestoreNamesSearched = 10'000'000;
 Status RestoreScan::FindDisks() {
   ASSIGN_OR_RETURN(map_, parts_.maps->Get());
   if (!map_->restoring || map_->cluster_id.empty()) {
-    return Status(ErrorCode::kNotFound, "no restore waits for confirmation in this cluster");
+    return Status(ErrorCode::kNotFound, "no restore is awaiting confirmation in this cluster");
   }
   const auto is_up = [&](ServerId id) {
     return parts_.registry->Counters(id).known &&
@@ -32,7 +32,7 @@ Status RestoreScan::FindDisks() {
   for (const uint32_t disk : request_.without_disks()) {
     if (disks_.erase(ServerId(disk)) > 0 && is_up(ServerId(disk))) {
       return Status::Error(ErrorCode::kNotEmpty,
-                           "disk {} has joined: take it out of --without, or stop it first", disk);
+                           "disk {} has joined: remove it from --without, or stop it first", disk);
     }
     // An interrupted confirmation has removed the disk already.
     const bool may_be_removed = map_->restore.phase() == v1::RestoreState::CONFIRMING;
@@ -64,7 +64,7 @@ Status RestoreScan::BeginConfirm() {
   for (const auto& [id, disk] : disks_) {
     if (!parts_.registry->Counters(id).provisional) continue;
     return Status::Error(ErrorCode::kBusy,
-                         "disk {} on {} has not taken the new cluster id; see its log", id,
+                         "disk {} on {} has not accepted the new cluster id; see its log", id,
                          disk.host());
   }
   return OkStatus();
@@ -72,7 +72,7 @@ Status RestoreScan::BeginConfirm() {
 
 Status RestoreScan::Begin() {
   term_ = parts_.state->ServingTerm();
-  if (term_ == Term()) return Status(ErrorCode::kNotLeader, "this metaserver does not lead");
+  if (term_ == Term()) return Status(ErrorCode::kNotLeader, "this metaserver is not the leader");
   RETURN_IF_ERROR(FindDisks());
   if (request_.confirm() && !page_.end()) RETURN_IF_ERROR(BeginConfirm());
   if (page_.end()) return OkStatus();
@@ -185,7 +185,7 @@ Status RestoreScan::Finish() {
   // Members are named by their current process, which may have been restarted during the scan.
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> now, parts_.maps->Get());
   if (now->servers.size() != disks_.size()) {
-    return Status(ErrorCode::kBusy, "a disk was removed meanwhile; run the command again");
+    return Status(ErrorCode::kBusy, "a disk was removed during the scan; run the command again");
   }
   const std::map<ServerId, v1::ServerRecord> disks(now->servers.begin(), now->servers.end());
   v1::RestoreCommand step;

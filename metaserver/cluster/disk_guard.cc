@@ -17,11 +17,11 @@ Status CheckLatestStart(const v1::JoinRequest& request, const v1::ServerRecord& 
   const bool started_elsewhere =
       request.incarnation() == row.incarnation() && request.boot_id() != row.boot_id();
   if (request.incarnation() >= row.incarnation() && !started_elsewhere) return OkStatus();
-  return Status::Error(ErrorCode::kStaleRequest,
-                       "disk {} has been started again since, on {}, so its directory exists "
-                       "twice. Stop the server of the copy, and keep both directories until you "
-                       "know which has the newer data",
-                       row.id(), row.host());
+  return Status::Error(
+      ErrorCode::kStaleRequest,
+      "disk {} has a newer instance on {}, so its directory has been duplicated. Stop the "
+      "chunkserver of the copy, and keep both directories until you know which has the newer data",
+      row.id(), row.host());
 }
 
 // A restore may still be abandoned, and then the old cluster must find the stamps unchanged.
@@ -76,7 +76,7 @@ Status DiskGuard::HoldBack(const v1::JoinRequest& request, const v1::ServerRecor
   }
   return Status::Error(ErrorCode::kWouldBlock,
                        "this directory is an older copy of disk {}, which has since run on {}. It "
-                       "serves nothing; 'cairn health' says what to do",
+                       "stays offline; see 'cairn health'",
                        row.id(), PlaceOf(row.frames()));
 }
 
@@ -86,7 +86,7 @@ Status DiskGuard::AwaitHolder(const v1::ServerRecord& row) {
   absl::MutexLock lock(&mu_);
   const bool holder_lives = contested_[ServerId(row.id())];
   return Status::Error(holder_lives ? ErrorCode::kWouldBlock : ErrorCode::kBusy,
-                       "disk {} may still run on {}; this start waits until that lease has ended",
+                       "disk {} may still be running on {}; waiting for its lease to expire",
                        row.id(), PlaceOf(row.frames()));
 }
 
@@ -187,7 +187,7 @@ Result<bool> DiskGuard::CheckHeartbeat(const v1::HeartbeatRequest& request,
   }
   ASSIGN_OR_RETURN(const v1::ServerRecord row, LoadDiskRow(disk));
   if (CompareStamps(request.stamp(), row.stamp()) != StampOrder::kSame) {
-    return Fail(ErrorCode::kNotFound, "disk {} has another stamp than its row", disk);
+    return Fail(ErrorCode::kNotFound, "the stamp of disk {} does not match the cluster map", disk);
   }
   NoteMatch(disk, row.stamp().token());
   return false;

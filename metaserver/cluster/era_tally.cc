@@ -47,8 +47,8 @@ std::map<PgId, std::string> EraTally::FindUnsyncedGroups(const MapSnapshot& map,
     const bool is_waiting = missed != group.members().end();
     if (!is_waiting && IsActivated(group) && PrimaryOf(group) != nullptr) continue;
     unsynced[id] = fmt::format(
-        "placement group {} does not serve{}: see 'cairn health'", id,
-        is_waiting ? fmt::format(" while its disk {} is silent", missed->server()) : "");
+        "placement group {} is unavailable{}: see 'cairn health'", id,
+        is_waiting ? fmt::format(" while its disk {} is unresponsive", missed->server()) : "");
     if (unsynced.size() == most) break;
   }
   return unsynced;
@@ -80,8 +80,9 @@ EraProgress EraTally::Advance(EraProgress progress, uint64_t era, uint64_t sync_
     if (has_passed && report.synced >= progress.flush) continue;
     progress.late.push_back(id);
     if (!progress.obstacle.empty()) continue;
-    progress.obstacle = fmt::format(
-        "disk {} has not {}", id, has_passed ? "flushed" : "said that its older writes have ended");
+    progress.obstacle =
+        fmt::format("disk {} has not {}", id,
+                    has_passed ? "flushed" : "confirmed that its earlier writes are complete");
   }
   progress.flushed = std::max(progress.flushed, synced);
   if (synced <= progress.synced) return progress;

@@ -29,7 +29,7 @@ Status CheckGroupsOfFile(const v1::FileMap& file, const MapSnapshot& map,
 }
 
 Status NoLeaderForEras() {
-  return Status::Error(ErrorCode::kNotLeader, "this metaserver does not lead");
+  return Status::Error(ErrorCode::kNotLeader, "this metaserver is not the leader");
 }
 
 }  // namespace
@@ -130,7 +130,7 @@ bool EraWatch::TellWaiters(const Status& failure) {
       const std::string& obstacle = progress_.obstacle;
       ended.emplace_back(std::move(waiter),
                          Status(ErrorCode::kDeadlineExceeded,
-                                obstacle.empty() ? "the disks have not answered" : obstacle));
+                                obstacle.empty() ? "the disks have not responded" : obstacle));
     } else {
       waiters_.push_back(std::move(waiter));
     }

@@ -56,7 +56,8 @@ Result<v1::ActivateGroupsResponse> GroupActivation::Answer(
 void GroupActivation::Activate(const v1::ActivateGroupsRequest& request,
                                std::function<void(Result<v1::ActivateGroupsResponse>)> done) {
   if (request.groups_size() > kMostGroups) {
-    return done(Fail(ErrorCode::kTooLarge, "{} groups at once", request.groups_size()));
+    return done(Fail(ErrorCode::kTooLarge, "too many placement groups in one request: {}",
+                     request.groups_size()));
   }
   const auto map = maps_.Get();
   if (!map.has_value()) return done(Fail(map.error()));

@@ -7,8 +7,8 @@ namespace {
 
 // The cluster no longer knows what such a disk holds, but it knows what it lacks.
 constexpr char kStartAnewAdvice[] =
-    "give the server a new directory to join as a new one. Keep this one as long as 'cairn fsck' "
-    "lists files that are lost or unreadable: it may hold their last bytes";
+    "give the server a new directory to join as a new server. Keep this one as long as 'cairn "
+    "fsck' lists lost or unreadable files: it may hold their only copy";
 
 }  // namespace
 
@@ -34,18 +34,18 @@ Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* 
   }
   const bool comes_over = map.restoring && request.cluster_id() == map.restore.source_cluster();
   if (!comes_over && !request.cluster_id().empty() && request.cluster_id() != map.cluster_id) {
-    return Status::Error(ErrorCode::kWrongCluster,
-                         "this is cluster {}, the disk belongs to {}: correct 'metaservers' in the "
-                         "configuration, or give the server a new directory. Keep this one: only "
-                         "its own cluster knows what would be lost without it, and 'cairn disk "
-                         "remove {} --dry-run' shows that there",
-                         map.cluster_id, request.cluster_id(), id);
+    return Status::Error(
+        ErrorCode::kWrongCluster,
+        "this is cluster {}, but the disk belongs to {}: correct 'metaservers' in the "
+        "configuration, or give the server a new directory. Keep this one until 'cairn disk remove "
+        "{} --dry-run' in its own cluster shows that no data depends on it",
+        map.cluster_id, request.cluster_id(), id);
   }
   // A process that has served the old cluster still holds its map, fences and token keys.
   if (comes_over && !request.first_of_process()) {
     return Status(ErrorCode::kWrongCluster,
-                  "the cluster was restored from a backup: start this chunkserver again, in the "
-                  "version of the metaservers, and it joins with its data");
+                  "the cluster was restored from a backup: restart this chunkserver with the same "
+                  "release as the metaservers to rejoin with its data");
   }
   if (id == 0 || (record != nullptr && record->id() == id)) return OkStatus();
   const bool unknown = record == nullptr && map.FindServer(ServerId(id)) == nullptr;
@@ -59,8 +59,8 @@ Status CheckDiskBelongs(const v1::JoinRequest& request, const v1::ServerRecord* 
                          id, kStartAnewAdvice);
   }
   return Status::Error(ErrorCode::kWrongCluster,
-                       "cluster {} never gave disk {} the server id {}: check that the metaservers "
-                       "do not run on an old copy of their directories",
+                       "cluster {} never assigned disk {} the server id {}: check whether the "
+                       "metaservers were started from an old copy of their directories",
                        map.cluster_id, request.disk_uuid(), id);
 }
 

@@ -44,7 +44,7 @@ void MemberMonitor::Start(std::function<void()> on_settled) {
   thread_.Start("member-monitor", kLookEvery, [this] {
     const Status status = Tick();
     thread_.SetPeriod(IsIdle() ? kIdleLookEvery : kLookEvery);
-    if (!status.ok()) LOG_WARN("placement groups could not be moved on reason=\"{}\"", status);
+    if (!status.ok()) LOG_WARN("cannot update placement groups reason=\"{}\"", status);
   });
 }
 

@@ -26,7 +26,7 @@ Status CheckEndpoint(const v1::Endpoint& endpoint) {
       !endpoint.unix_path().empty() || (!endpoint.host().empty() && endpoint.port() != 0);
   if (!reachable || endpoint.port() > kMaxPort || endpoint.host().size() > kMaxHostBytes ||
       endpoint.unix_path().size() > kMaxUnixPathBytes || endpoint.boot_id().size() > kMaxIdBytes) {
-    return Status::Error(ErrorCode::kInvalidArgument, "'{}' port {} is not where a server listens",
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid server address '{}' port {}",
                          endpoint.host().substr(0, kMaxHostBytes), endpoint.port());
   }
   return OkStatus();
@@ -38,7 +38,7 @@ Status CheckJoinShape(const v1::JoinRequest& request) {
       request.host().size() > kMaxHostBytes || request.rack().size() > kMaxHostBytes ||
       request.incarnation() == 0) {
     return Status::Error(ErrorCode::kInvalidArgument,
-                         "a join names its disk, boot, host and start");
+                         "a join request must include the disk, boot id, host and incarnation");
   }
   return CheckEndpoint(request.frames());
 }
@@ -144,11 +144,12 @@ Result<JoinPermit> Membership::CheckJoin(const v1::JoinRequest& request, ServerI
   const v1::ServerRecord* absent = known == ServerId() ? FindUnmountedDisk(request, map) : nullptr;
   if (absent != nullptr) {
     registry_.NoteRefusal(ServerId(absent->id()), {Refusal::Kind::kUnmounted, request.host(), ""});
-    return Fail(ErrorCode::kWouldBlock,
-                "disk {0} belongs at this directory and seems not to be mounted, so nothing is "
-                "stored here. Mount it. If it is gone for good, 'cairn disk remove {0} --dry-run' "
-                "says what depends on it; after a removal this directory joins as a new disk",
-                absent->id());
+    return Fail(
+        ErrorCode::kWouldBlock,
+        "disk {0} is expected at this directory but appears not to be mounted, so the directory is "
+        "not used. Mount the disk. If it is permanently lost, 'cairn disk remove {0} --dry-run' "
+        "shows the affected data; after removal, this directory joins as a new disk",
+        absent->id());
   }
   ASSIGN_OR_RETURN(JoinPermit permit, disk_guard_.CheckJoin(request, known, map));
   if (permit.required_incarnation != 0) return permit;
@@ -200,7 +201,8 @@ Result<v1::JoinResponse> Membership::FinishJoin(ServerId server, bool renewal,
                                                 bool damage_recorded) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   const v1::ServerRecord* record = map->FindServer(server);
-  if (record == nullptr) return Fail(ErrorCode::kInternal, "server {} has no row", server);
+  if (record == nullptr)
+    return Fail(ErrorCode::kInternal, "server {} is missing from the cluster map", server);
   v1::JoinResponse response;
   ASSIGN_OR_RETURN(*response.mutable_stamp(), disk_guard_.FinishJoin(server));
   response.set_damage_recorded(damage_recorded);
@@ -270,7 +272,7 @@ Status Membership::JudgeReport(const v1::ReportMemberRequest& request,
   const v1::Member* member = FindMember(group, accused);
   const v1::ServerRecord* record = map.FindServer(accused);
   if (member == nullptr || record == nullptr || accused == reporter) {
-    return Status::Error(ErrorCode::kInvalidArgument, "server {} is no other member of group {}",
+    return Status::Error(ErrorCode::kInvalidArgument, "server {} is not a peer in group {}",
                          accused, request.group());
   }
   const ServerView view = registry_.View(*record);
@@ -308,9 +310,10 @@ Status Membership::JudgeReport(const v1::ReportMemberRequest& request,
 void Membership::HearAccused(ServerId reporter, const v1::ServerRecord& accused) {
   reach_(accused, [this, reporter, accused = ServerId(accused.id())](Status answer) {
     if (answer.ok()) {
-      Shun(reporter, fmt::format("it alone cannot reach server {}", accused));
+      Shun(reporter,
+           fmt::format("it cannot reach server {}, which is reachable from the leader", accused));
     } else {
-      Shun(accused, fmt::format("neither server {} nor this one can reach it: {}", reporter,
+      Shun(accused, fmt::format("unreachable from both server {} and the leader: {}", reporter,
                                 answer.message()));
     }
   });
@@ -352,7 +355,7 @@ void Membership::MemberSynced(const v1::MemberSyncedRequest& request,
   if (already->state() != v1::MEMBER_SYNCING || view.presence == ServerView::Presence::kGone ||
       view.incarnation.value != request.member_incarnation() ||
       registry_.IsShunned(ServerId(request.member()))) {
-    return done(Fail(ErrorCode::kStaleEpoch, "start {} of server {} is not the one that is up",
+    return done(Fail(ErrorCode::kStaleEpoch, "incarnation {} of server {} is not the running one",
                      request.member_incarnation(), request.member()));
   }
   registry_.copy_tally().Note(
@@ -366,7 +369,8 @@ void Membership::MemberSynced(const v1::MemberSyncedRequest& request,
                    const Status status = StatusOfOutcome(outcome);
                    if (!status.ok()) return done(Fail(status));
                    if (outcome->conflicts_size() > 0) {
-                     return done(Fail(ErrorCode::kStaleEpoch, "group {} has moved on", id));
+                     return done(Fail(ErrorCode::kStaleEpoch,
+                                      "the epoch of placement group {} has changed", id));
                    }
                    done(CurrentGroup(id));
                  });
@@ -375,7 +379,8 @@ void Membership::MemberSynced(const v1::MemberSyncedRequest& request,
 Result<v1::MemberSyncedResponse> Membership::CurrentGroup(PgId id) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   const v1::PlacementGroup* group = map->FindGroup(id);
-  if (group == nullptr) return Fail(ErrorCode::kInternal, "group {} has no row", id);
+  if (group == nullptr)
+    return Fail(ErrorCode::kInternal, "placement group {} is missing from the cluster map", id);
   v1::MemberSyncedResponse response;
   *response.mutable_changes()->add_groups() = *group;
   return response;

@@ -71,8 +71,8 @@ Status MetadataGuard::CheckHasDisks() {
   const auto is_stamped = [](const auto& entry) { return entry.second.has_stamp(); };
   if (std::ranges::none_of(map->servers, is_stamped)) return OkStatus();
   return Status(ErrorCode::kUnavailable,
-                "the metaservers wait for a chunkserver or for their missing member, because the "
-                "cluster may have been rebuilt without them");
+                "the metaservers are waiting for a chunkserver or for their missing member, "
+                "because the cluster may have been rebuilt without them");
 }
 
 Status MetadataGuard::CheckServesMounts() {
@@ -83,7 +83,7 @@ Status MetadataGuard::CheckServesMounts() {
   heard_enough_ = heard_enough_ || HasHeardEnough();
   if (heard_enough_) return OkStatus();
   return Status(ErrorCode::kUnavailable,
-                "the metaservers have just started and wait for the disks");
+                "the metaservers have just started and are waiting for the disks");
 }
 
 bool MetadataGuard::IsConfirmed(const v1::PlacementGroup& group, const MapSnapshot& map) const {
@@ -109,7 +109,7 @@ Status MetadataGuard::Tick() {
   {
     absl::MutexLock lock(&mu_);
     if (!newer_disk_.empty() && clock_.Now() - newer_disk_heard_ > kNewerDiskMemory) {
-      LOG_WARN("no newer disk is heard any more, the metaservers serve again");
+      LOG_WARN("no disk reports newer metadata any longer, resuming service");
       // No heartbeat was taken, so the disks get time to return. Until now they had to count as
       // gone, or no fence would have passed and no backup could have been saved.
       registry_.RenewPatience();

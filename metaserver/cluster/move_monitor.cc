@@ -34,7 +34,7 @@ std::string MembersText(const v1::PlacementGroup& group) {
     text += std::to_string(member.server());
     if (member.state() == v1::MEMBER_SYNCING) text += "(syncing)";
     if (member.state() == v1::MEMBER_LEAVING) text += "(leaving)";
-    if (member.passed_by()) text += "(passed by)";
+    if (member.passed_by()) text += "(bypassed)";
   }
   return text;
 }
@@ -48,13 +48,13 @@ Status ProposeGroups(ReplicatedState& state, Term term, std::vector<v1::Placemen
     v1::Command command;
     command.set_only_in_term(term.value);
     for (size_t i = first; i < end; ++i) {
-      LOG_DEBUG("group moves on pg={} epoch={} members={}", updates[i].id(), updates[i].epoch(),
-                MembersText(updates[i]));
+      LOG_DEBUG("placement group updated pg={} epoch={} members={}", updates[i].id(),
+                updates[i].epoch(), MembersText(updates[i]));
       *command.mutable_update_groups()->add_groups() = std::move(updates[i]);
     }
     const Result<v1::Outcome> outcome = state.ProposeAndWait(std::move(command));
     RETURN_IF_ERROR(StatusOfOutcome(outcome));
-    LOG_INFO("placement groups moved on count={} conflicts={}", end - first,
+    LOG_INFO("placement groups updated count={} conflicts={}", end - first,
              outcome->conflicts_size());
   }
   return OkStatus();
@@ -63,7 +63,7 @@ Status ProposeGroups(ReplicatedState& state, Term term, std::vector<v1::Placemen
 void MoveMonitor::Start() {
   thread_.Start("move-monitor", std::chrono::hours(1), [this] {
     const Status status = Tick();
-    if (!status.ok()) LOG_WARN("placement groups could not be moved on reason=\"{}\"", status);
+    if (!status.ok()) LOG_WARN("cannot update placement groups reason=\"{}\"", status);
   });
 }
 
@@ -106,7 +106,8 @@ Result<bool> MoveMonitor::Plan(const Occasion& occasion) {
   if (std::exchange(sizes_term_, occasion.term) != occasion.term) sizes_.clear();
   KeepSizes(shape);
   shape.was_balancing = began < round_until_;
-  for (const ServerId server : PlanShunning(shape)) registry_.Shun(server, "its disk hangs");
+  for (const ServerId server : PlanShunning(shape))
+    registry_.Shun(server, "its disk is unresponsive");
   std::vector<v1::PlacementGroup> updates = PlanMoves(shape, PolicyOf(map));
   TellProgress(EstimateRebalance(shape, PolicyOf(map), updates));
   if (map.cluster_version >= kLargeMapClusterVersion) {
@@ -169,7 +170,7 @@ Result<bool> MoveMonitor::PlanGenerations(Term term, const MapSnapshot& map,
     command.mutable_set_pool()->set_pool(id.value);
     command.mutable_set_pool()->set_end_generation(pool.generation());
     RETURN_IF_ERROR(StatusOfOutcome(state_.ProposeAndWait(std::move(command))));
-    LOG_INFO("new files get more placement groups pool={} groups={} servers={}", id,
+    LOG_INFO("placement groups added for new files pool={} groups={} servers={}", id,
              pool.group_count(), targets);
     return false;
   }

@@ -35,13 +35,13 @@ bool CanDoWithout(const v1::PlacementGroup& group, ServerId server) {
 }  // namespace
 
 std::string NeededGroups::Text(ServerId server) const {
-  if (groups == 0) return fmt::format("server {} has the only copy of nothing", server);
+  if (groups == 0) return fmt::format("server {} does not hold the only copy of any data", server);
   const std::string size =
-      sized_groups == groups ? BytesText(bytes) + ", as last known" : "size not known";
+      sized_groups == groups ? BytesText(bytes) + " at the last report" : "size unknown";
   return fmt::format(
-      "server {0} has copies of {1} placement groups ({2}) that are or may be the last: bring it "
-      "back. 'cairn disk remove {0} --dry-run' lists their files. If it is gone for good, "
-      "--give-up {1} gives up what it alone had",
+      "server {0} may hold the last copies of {1} placement groups ({2}): bring it back online. "
+      "'cairn disk remove {0} --dry-run' lists their files. If it is permanently lost, use "
+      "--give-up {1} to accept the data loss",
       server, groups, size);
 }
 

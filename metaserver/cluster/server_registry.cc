@@ -96,7 +96,7 @@ void ServerRegistry::NoteLook(Duration rested) {
   absl::MutexLock lock(&mu_);
   const BootTime now = clock_.Now();
   if (now - last_look_ - rested > kAliveWithin) {
-    LOG_WARN("this process did not run for a while, silence of chunkservers counts anew ms={}",
+    LOG_WARN("process was stalled, restarting chunkserver timeouts ms={}",
              std::chrono::duration_cast<std::chrono::milliseconds>(now - last_look_).count());
     patient_since_ = now;
   }
@@ -137,7 +137,8 @@ void ServerRegistry::CountLateness(const Entry& entry, bool follows_failure) {
 }
 
 void ServerRegistry::NoteOverload(BootTime now) {
-  if (now >= overloaded_until_) LOG_WARN("most heartbeats are late, so no disk is given up now");
+  if (now >= overloaded_until_)
+    LOG_WARN("most heartbeats are late, postponing disk failure detection");
   overloaded_until_ = now + kOverloadLingers;
 }
 
@@ -226,7 +227,7 @@ const ServerRegistry::Entry* ServerRegistry::Find(ServerId server) const {
 Status ServerRegistry::CheckWelcomeLocked(ServerId server, Incarnation incarnation) const {
   const Entry* entry = Find(server);
   if (entry == nullptr || !entry->shunned || entry->incarnation < incarnation) return OkStatus();
-  return Status::Error(ErrorCode::kUnavailable, "server {} is shunned until its lease has run out",
+  return Status::Error(ErrorCode::kUnavailable, "server {} is fenced until its lease expires",
                        server);
 }
 
@@ -269,11 +270,11 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
                                      const v1::ServerRecord& record) {
   if (request.incarnation() < record.incarnation()) {
     return Status::Error(ErrorCode::kStaleRequest,
-                         "server {} was started again since: this is start {}, the latest is {}",
+                         "server {} has restarted: this is incarnation {}, the latest is {}",
                          record.id(), request.incarnation(), record.incarnation());
   }
   if (request.incarnation() > record.incarnation()) {
-    return Status::Error(ErrorCode::kNotFound, "start {} of server {} has not joined",
+    return Status::Error(ErrorCode::kNotFound, "incarnation {} of server {} has not joined",
                          request.incarnation(), record.id());
   }
   absl::MutexLock lock(&mu_);
@@ -281,7 +282,7 @@ Status ServerRegistry::NoteHeartbeat(const v1::HeartbeatRequest& request,
   RETURN_IF_ERROR(CheckWelcomeLocked(server, Incarnation(request.incarnation())));
   Entry& entry = entries_[server];
   if (Incarnation(request.incarnation()) < entry.incarnation) {
-    return Status::Error(ErrorCode::kStaleRequest, "server {} was started again since", server);
+    return Status::Error(ErrorCode::kStaleRequest, "server {} has restarted", server);
   }
   CountLateness(entry, request.follows_failure());
   NoteHeard(entry, record);
@@ -345,7 +346,7 @@ void ServerRegistry::NoteLeaverAsked(ServerId server, bool has_confirmed) {
     entry.last_unconfirmed = now;
     if (now - first < kLeaverPatience) return;
   }
-  Shun(server, "it is too slow to confirm that it leaves a group");
+  Shun(server, "timed out confirming its removal from a placement group");
 }
 
 void ServerRegistry::Shun(ServerId server, const std::string& reason) {
@@ -354,8 +355,7 @@ void ServerRegistry::Shun(ServerId server, const std::string& reason) {
   entry.shunned_for_hang = entry.counters.hung_ms > 0;
   if (entry.shunned) return;
   entry.shunned = true;
-  LOG_WARN("chunkserver shunned until its lease has run out server={} reason=\"{}\"", server,
-           reason);
+  LOG_WARN("chunkserver fenced until its lease expires server={} reason=\"{}\"", server, reason);
 }
 
 void ServerRegistry::SkipGrace(ServerId server) {

@@ -78,10 +78,10 @@ std::string PlaceOf(const v1::Endpoint& frames) {
 
 std::string OutdatedMetadataText(const std::string& disk) {
   return fmt::format(
-      "{} has seen newer metadata than the metaservers have, so they serve nothing. Put their "
-      "newest directories back. If those are lost, run 'cairn meta backup save' and restore that "
-      "backup, which loses the newer files. If the metaservers are right and the disk has run "
-      "with a copy of them, stop its chunkserver",
+      "{} has seen newer metadata than the metaservers have, so requests are blocked. Restore "
+      "their newest directories. If those are lost, run 'cairn meta backup save' and restore that "
+      "backup, which loses the newer files. If the metaservers are current and the disk was used "
+      "with a clone of them, stop its chunkserver",
       disk);
 }
 

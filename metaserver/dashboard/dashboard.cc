@@ -128,12 +128,13 @@ Result<v1::Overview> Dashboard::FetchOverview() {
       AskLeader<v1::Overview>(v1::ADMIN_GET_OVERVIEW, v1::GetOverviewRequest());
   const bool leader_is_older = !overview && overview.error().code() == ErrorCode::kUnimplemented;
   if (leader_is_older) {
-    return Fail(ErrorCode::kUnavailable, "the leading metaserver is too old for the dashboard");
+    return Fail(ErrorCode::kUnavailable,
+                "the leader's release does not support the dashboard; upgrade it");
   }
   const auto leader_silence = std::chrono::milliseconds(parts_.group->List().leader_silent_ms());
   if (!overview && overview.error().code() == ErrorCode::kDeadlineExceeded &&
       leader_silence < kLeaderPatience / 2) {
-    return Fail(ErrorCode::kUnavailable, "the leader is too busy to answer");
+    return Fail(ErrorCode::kUnavailable, "the leader is too busy to respond");
   }
   if (!overview || !overview->led()) overview = parts_.overviews->BuildOverview();
   RETURN_IF_ERROR(overview);
@@ -256,11 +257,12 @@ HttpRoutes Dashboard::Routes() {
 }
 
 Status Dashboard::CheckReady() const {
-  if (!parts_.state->IsBorn()) return Status(ErrorCode::kUnavailable, "it belongs to no cluster");
+  if (!parts_.state->IsBorn())
+    return Status(ErrorCode::kUnavailable, "the cluster is not initialized");
   const v1::ListMetaserversResponse self = parts_.group->List();
   if (!self.trouble().empty()) return Status(ErrorCode::kUnavailable, self.trouble());
   if (HearsAnotherLeader(self) || parts_.state->Serves()) return OkStatus();
-  return Status(ErrorCode::kUnavailable, "it knows no leader");
+  return Status(ErrorCode::kUnavailable, "no leader is known");
 }
 
 Probes Dashboard::MakeProbes() {

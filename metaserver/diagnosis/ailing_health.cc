@@ -4,6 +4,7 @@
 #include <chrono>
 #include <string>
 
+#include "common/units.h"
 #include "health/item.h"
 #include "metaserver/map/chunkserver_disks.h"
 #include "metaserver/repair/repair_state.h"
@@ -17,19 +18,18 @@ int64_t SecondsUp(Duration time) {
 
 v1::HealthItem HungItem(const std::string& name, const std::string& host,
                         const ServerHealth& health) {
-  return MakeHealthItem(
-      HealthCode::kDiskHung, name,
-      fmt::format("on {}: its disk has not answered for {} s, and is used only where no other "
-                  "can take its place",
-                  host, health.counters.hung_ms / 1000));
+  return MakeHealthItem(HealthCode::kDiskHung, name,
+                        fmt::format("on {}: the disk has been unresponsive for {}, and is bypassed "
+                                    "wherever another can replace it",
+                                    host, DurationInWords(health.counters.hung_ms / 1000)));
 }
 
 v1::HealthItem FlappingItem(const std::string& name, const std::string& host, Duration probation) {
   return MakeHealthItem(
       HealthCode::kServerFlapping, name,
-      fmt::format("on {}: it keeps leaving, and is used only where no other can take its place "
-                  "until it has stayed for {} s more",
-                  host, SecondsUp(probation)));
+      fmt::format("on {}: disconnects repeatedly, and is bypassed where possible until it has been "
+                  "online for another {}",
+                  host, DurationInWords(static_cast<uint64_t>(SecondsUp(probation)))));
 }
 
 // A chunkserver is named as a whole if all its disks are on probation.
@@ -65,10 +65,9 @@ std::string SlowWritesText(const MapSnapshot& map, const std::vector<ServerId>& 
   }
   if (active == 0) return "writes do not wait for it";
   const std::string waiting = fmt::format(
-      "writes still wait for it in {}, for lack of other copies or of a disk to take its place",
+      "writes still wait for it in {}, because no other replica or replacement disk is available",
       GroupsText(active));
-  return passed_by == 0 ? waiting
-                        : fmt::format("{}, and go on without it in {}", waiting, passed_by);
+  return passed_by == 0 ? waiting : fmt::format("{}, and bypass it in {}", waiting, passed_by);
 }
 
 // A chunkserver is named as a whole if its link is slow.
@@ -104,12 +103,12 @@ void DiagnoseSlow(const MapSnapshot& map, const ServersHealth& servers,
 
 std::string SlowFindingText(const v1::SlowFinding& finding) {
   if (finding.measure() == v1::SPEED_LINK) {
-    return fmt::format("its link carries {}/s, and those of its peers at least {}/s",
+    return fmt::format("its link transfers {}/s, while its peers reach at least {}/s",
                        BytesText(finding.own()), BytesText(finding.peers()));
   }
-  return fmt::format(
-      "its disk does {} operations a second while it {}, and those of its peers at least {}",
-      finding.own(), finding.measure() == v1::SPEED_READS ? "reads" : "flushes", finding.peers());
+  return fmt::format("its disk completes {} {} per second, while its peers reach at least {}",
+                     finding.own(), finding.measure() == v1::SPEED_READS ? "reads" : "flushes",
+                     finding.peers());
 }
 
 void DiagnoseAiling(const MapSnapshot& map, const ServersHealth& servers,

@@ -63,7 +63,7 @@ std::vector<v1::HealthItem> DiagnoseCertificates(const std::vector<CertificateIn
   }
   if (found > items.size()) {
     items.push_back(ExpiryItem(false, "other certificates",
-                               fmt::format("{} more like these", found - items.size())));
+                               fmt::format("{} more not shown", found - items.size())));
   }
   return items;
 }

@@ -13,18 +13,16 @@ namespace {
 v1::HealthItem DamageItem(const v1::ServerRecord& record, const std::string& name) {
   const v1::DiskDamage& damage = record.damage();
   if (damage.only_copy_groups() == 0) {
-    return MakeHealthItem(
-        HealthCode::kDiskDamaged, name,
-        fmt::format("on {}: {}. It is made equal to the other copies, so keep their "
-                    "servers running or bring them back",
-                    record.host(), damage.cause()));
+    return MakeHealthItem(HealthCode::kDiskDamaged, name,
+                          fmt::format("on {}: {}. It is being resynchronized from the other "
+                                      "replicas; keep their servers online",
+                                      record.host(), damage.cause()));
   }
   return AsError(MakeHealthItem(
       HealthCode::kDiskDamaged, name,
-      fmt::format("on {}: {}. {} placement groups had no other copy and may have lost "
-                  "synced data. 'cairn fsck' lists files with missing chunks; check "
-                  "other recent files too. 'cairn scrub start --server {}' reads the "
-                  "rest and ends this message",
+      fmt::format("on {}: {}. {} placement groups had no other copy and may have lost synced data. "
+                  "'cairn fsck' lists files with missing chunks; check other recent files too. "
+                  "'cairn scrub start --server {}' verifies the rest and clears this error",
                   record.host(), damage.cause(), damage.only_copy_groups(), record.id())));
 }
 
@@ -32,10 +30,10 @@ v1::HealthItem OlderCopyItem(const MapSnapshot& map, ServerId server, const Refu
                              const std::string& name) {
   return MakeHealthItem(
       HealthCode::kDiskOutdated, name,
-      fmt::format("its directory on {} is an older copy, and serves nothing. It is refilled as "
-                  "soon as all its placement groups run on other copies; {} do not. If they have "
-                  "no other copy, put the newer directory back, or accept the older data with "
-                  "'cairn meta backup save' and a restore",
+      fmt::format("its directory on {} is an older copy and stays offline. It is resynchronized "
+                  "once all its placement groups are served by other replicas; {} are not. If they "
+                  "have no other replica, restore the newer directory, or accept the older data "
+                  "with 'cairn meta backup save' and a restore",
                   refusal.where, CountGroupsThatNeed(map, server)));
 }
 
@@ -50,12 +48,11 @@ v1::HealthItem CloneItem(const v1::ServerRecord& record, const Refusal& refusal,
 }
 
 v1::HealthItem UnmountedItem(const v1::ServerRecord& record, const std::string& name) {
-  return MakeHealthItem(
-      HealthCode::kDiskNotMounted, name,
-      fmt::format("on {}: its directory is empty and lies on another file system, so nothing is "
-                  "stored there. Mount the disk. If it is gone for good, 'cairn disk remove {} "
-                  "--dry-run' says what depends on it",
-                  record.host(), record.id()));
+  return MakeHealthItem(HealthCode::kDiskNotMounted, name,
+                        fmt::format("on {}: its directory is empty and on a different file system, "
+                                    "so it is not used. Mount the disk. If it is permanently lost, "
+                                    "'cairn disk remove {} --dry-run' shows the affected data",
+                                    record.host(), record.id()));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_join.h"
 #include "common/disk_room.h"
+#include "common/units.h"
 #include "health/item.h"
 #include "metaserver/diagnosis/ailing_health.h"
 #include "metaserver/diagnosis/fault_health.h"
@@ -129,29 +130,28 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
                     const ChunkserverDisks& disks, std::vector<v1::HealthItem>& items) {
   const GroupCounts counts = CountGroups(map, servers);
   if (counts.lost > 0) {
-    items.push_back(
-        MakeHealthItem(HealthCode::kLost, GroupsText(counts.lost),
-                       "given up with a server that was removed: 'cairn fsck' lists the files"));
+    items.push_back(MakeHealthItem(
+        HealthCode::kLost, GroupsText(counts.lost),
+        "lost when a server was removed with --give-up: 'cairn fsck' lists the files"));
     SetRisk(v1::RISK_GIVEN_UP, items.back());
   }
   if (counts.unavailable.groups > 0) {
-    items.push_back(MakeHealthItem(HealthCode::kLost,
-                                   GroupsText(counts.unavailable.groups),
-                                   fmt::format("data cannot be reached now: no copy is up: {}",
+    items.push_back(MakeHealthItem(HealthCode::kLost, GroupsText(counts.unavailable.groups),
+                                   fmt::format("data is unavailable: no replica is online: {}",
                                                Reasons(counts.unavailable, disks))));
     SetRisk(v1::RISK_UNREACHABLE, items.back());
   }
   if (counts.starting.groups > 0) {
-    items.push_back(MakeHealthItem(
-        HealthCode::kNotUpYet, GroupsText(counts.starting.groups),
-        "no copy is up yet. Its servers are starting, or this leader is new and has not heard "
-        "them: " + Reasons(counts.starting, disks)));
+    items.push_back(MakeHealthItem(HealthCode::kNotUpYet, GroupsText(counts.starting.groups),
+                                   "no replica is online yet. The servers are starting, or have "
+                                   "not yet reported to a new leader: " +
+                                       Reasons(counts.starting, disks)));
     SetRisk(v1::RISK_NOT_UP_YET, items.back());
   }
   if (counts.last_copy > 0) {
     items.push_back(
         MakeHealthItem(HealthCode::kLastCopy, GroupsText(counts.last_copy),
-                       "one copy is left: one more failure and data cannot be reached"));
+                       "only one copy is left: another failure would make the data unavailable"));
     SetRisk(v1::RISK_LAST_COPY, items.back());
   }
   if (counts.reduced.groups > 0) {
@@ -159,9 +159,8 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
     // Nobody is to blame where a member was let go of and no other was found yet.
     const std::string blamed = Reasons(counts.reduced, disks);
     if (!blamed.empty()) why.insert(why.begin(), blamed);
-    items.push_back(MakeHealthItem(HealthCode::kUnderReplicated,
-                                   GroupsText(counts.reduced.groups),
-                                   "fewer copies than wanted: " + absl::StrJoin(why, "; ")));
+    items.push_back(MakeHealthItem(HealthCode::kUnderReplicated, GroupsText(counts.reduced.groups),
+                                   "redundancy is degraded: " + absl::StrJoin(why, "; ")));
   }
 }
 
@@ -190,10 +189,9 @@ void DiagnoseDamage(const ServersHealth& servers, const ChunkserverDisks& disks,
     }
   }
   for (const auto& [chunk, server] : damaged) {
-    items.push_back(
-        MakeHealthItem(HealthCode::kLost,
-                       fmt::format("inode {} chunk {}", chunk.first, chunk.second),
-                       fmt::format("no good copy found, says {}", disks.NameOf(server))));
+    items.push_back(MakeHealthItem(
+        HealthCode::kLost, fmt::format("inode {} chunk {}", chunk.first, chunk.second),
+        fmt::format("no intact replica found, reported by {}", disks.NameOf(server))));
     // The first item names the files of all.
     if (chunk == damaged.begin()->first) SetRisk(v1::RISK_DAMAGED, items.back());
   }
@@ -214,14 +212,15 @@ void DiagnoseRoom(const std::string& name, const ServerCounters& counters,
   const uint64_t available = std::min(counters.available_bytes, total);
   if (!IsNearFull(total, available)) return;
   const std::string used = counters.short_of_inodes
-                               ? "the disk runs out of inodes, of which each chunk takes one"
-                               : fmt::format("{} MiB of the disk are left", available >> 20);
+                               ? "the disk is running out of inodes (each chunk needs one)"
+                               : fmt::format("{} MiB free on the disk", available >> 20);
   if (IsFull(total, available)) {
-    items.push_back(MakeHealthItem(HealthCode::kFull, name,
-                                   used + ": writes to its placement groups answer ENOSPC"));
+    items.push_back(MakeHealthItem(
+        HealthCode::kFull, name, used + ": writes fail with ENOSPC unless other disks have space"));
   } else {
-    items.push_back(MakeHealthItem(HealthCode::kNearFull, name,
-                                   used + ": mounts write through, which is slow"));
+    items.push_back(
+        MakeHealthItem(HealthCode::kNearFull, name,
+                       used + ": writes are unbuffered and slow unless other disks have space"));
   }
 }
 
@@ -235,8 +234,8 @@ std::string FailureOf(const MapSnapshot& map, const ServersHealth& servers,
   const std::optional<Refusal> refusal = HealthOf(servers, disk).refusal;
   if (!refusal || refusal->kind != Refusal::Kind::kFailed) return "";
   return fmt::format(
-      "; disk {} cannot be opened: {}. If it is marked as failed, 'cairn disk readmit DIRECTORY' "
-      "on its host checks it and takes it back. {}",
+      "; disk {} cannot be opened: {}. If it is marked as failed, run 'cairn disk readmit "
+      "DIRECTORY' on its host to check it and return it to service. {}",
       disk, refusal->cause, DescribeRemoval(map, servers, shape, disk));
 }
 
@@ -256,16 +255,19 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers, const Cl
       const std::string with = gone.size() == 1 ? "" : fmt::format("{} disks, ", gone.size());
       items.push_back(MakeHealthItem(
           HealthCode::kChunkserverDown, fmt::format("chunkserver {}", chunkserver),
-          fmt::format("on {}: {}down for {} s{}", map.servers.at(gone.front()).host(), with,
-                      SecondsOf(silence), FailureOf(map, servers, shape, gone.front()))));
+          fmt::format("on {}: {}down for {}{}", map.servers.at(gone.front()).host(), with,
+                      DurationInWords(static_cast<uint64_t>(SecondsOf(silence))),
+                      FailureOf(map, servers, shape, gone.front()))));
       continue;
     }
     for (const ServerId disk : gone) {
       items.push_back(MakeHealthItem(
           HealthCode::kDiskDown, disks.NameOf(disk),
-          fmt::format("on {}: down for {} s, while other disks of its chunkserver are up{}",
-                      map.servers.at(disk).host(), SecondsOf(HealthOf(servers, disk).silence),
-                      FailureOf(map, servers, shape, disk))));
+          fmt::format(
+              "on {}: down for {}, while other disks of its chunkserver are up{}",
+              map.servers.at(disk).host(),
+              DurationInWords(static_cast<uint64_t>(SecondsOf(HealthOf(servers, disk).silence))),
+              FailureOf(map, servers, shape, disk))));
     }
   }
 }
@@ -273,10 +275,10 @@ void DiagnoseAway(const MapSnapshot& map, const ServersHealth& servers, const Cl
 void DiagnoseDisk(const std::string& name, const ServerCounters& counters,
                   std::vector<v1::HealthItem>& items) {
   if (counters.checksum_errors > 0) {
-    items.push_back(
-        MakeHealthItem(HealthCode::kChecksumError, name,
-                       fmt::format("{} blocks did not match their checksum since its start",
-                                   counters.checksum_errors)));
+    items.push_back(MakeHealthItem(
+        HealthCode::kChecksumError, name,
+        fmt::format("{} blocks failed checksum verification since the chunkserver started",
+                    counters.checksum_errors)));
   }
   DiagnoseRoom(name, counters, items);
 }

@@ -42,7 +42,7 @@ std::vector<v1::HealthItem> DiagnoseMounts(const ReadView& view, const MountTrou
     }
   }
   if (left_out > 0) {
-    items.push_back(Trouble("other mounts", fmt::format("{} more like these", left_out)));
+    items.push_back(Trouble("other mounts", fmt::format("{} more not shown", left_out)));
   }
   return items;
 }
@@ -66,7 +66,7 @@ std::vector<v1::HealthItem> DiagnoseLostWrites(const ReadView& view, WallTime no
     items.push_back(LostWritesItem(event.subject(), event.text() + "; see `cairn events`"));
   }
   if (const size_t left_out = mounts.size() - items.size(); left_out > 0) {
-    items.push_back(LostWritesItem("other mounts", fmt::format("{} more like these", left_out)));
+    items.push_back(LostWritesItem("other mounts", fmt::format("{} more not shown", left_out)));
   }
   return items;
 }

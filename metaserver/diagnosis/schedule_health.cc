@@ -30,7 +30,7 @@ std::vector<v1::HealthItem> DiagnoseSchedules(const ReadView& view,
   }
   if (const size_t left_out = troubles.size() - shown.size(); left_out > 0) {
     items.push_back(MakeHealthItem(HealthCode::kSnapshotMissed, "other schedules",
-                                   fmt::format("{} more like these", left_out)));
+                                   fmt::format("{} more not shown", left_out)));
   }
   return items;
 }

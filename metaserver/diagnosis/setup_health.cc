@@ -39,7 +39,7 @@ void DiagnoseHostNames(const LiveProcesses& live, std::vector<v1::HealthItem>& i
       if (!same_port && other->frames().boot_id() == record->frames().boot_id()) continue;
       items.push_back(MakeHealthItem(
           HealthCode::kHostClash, fmt::format("chunkserver {}", chunkserver),
-          fmt::format("it calls itself {}, as does chunkserver {} on another machine: give each "
+          fmt::format("host name {} is also used by chunkserver {} on another machine: give each "
                       "its own 'host' in chunkserver.toml and restart it",
                       record->frames().host(), ChunkserverOf(*other))));
       break;
@@ -88,8 +88,9 @@ void DiagnoseDrains(const MapSnapshot& map, const ClusterShape& shape,
     if (stuck == 0) continue;
     items.push_back(MakeHealthItem(
         HealthCode::kDrainStuck, disks.NameOf(server),
-        fmt::format("{} placement groups have nowhere to go{}{}; add a chunkserver, or undrain it",
-                    stuck, reason.empty() ? "" : ": ", reason)));
+        fmt::format(
+            "{} placement groups have no destination{}{}; add a chunkserver, or undrain this one",
+            stuck, reason.empty() ? "" : ": ", reason)));
   }
 }
 
@@ -101,8 +102,8 @@ void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const C
     items.push_back(MakeHealthItem(
         HealthCode::kRestorePending, "backup of cluster " + map.restore.source_cluster(),
         map.restore.phase() == v1::RestoreState::LOADING
-            ? "it is not fully loaded; if 'cairn meta backup restore' has ended, run it again"
-            : "nothing is served before 'cairn meta backup confirm'"));
+            ? "it is not fully loaded; if 'cairn meta backup restore' has exited, run it again"
+            : "requests are blocked until you run 'cairn meta backup confirm'"));
   }
   const LiveProcesses live = FindLiveProcesses(map, servers);
   DiagnoseHostNames(live, items);

@@ -91,7 +91,7 @@ void Timeline::AddServerEvents(const MapSnapshot& map, v1::Command& command) {
       }
     } else if (presence == ServerView::Presence::kAlive && down_.erase(name) > 0) {
       AddEventTo(command, "info", kServerUpEvent, name,
-                 fmt::format("on {}: it is back", record.host()));
+                 fmt::format("on {}: back online", record.host()));
     }
   }
 }
@@ -109,7 +109,7 @@ void Timeline::AddSpeedEvents(const MapSnapshot& map, v1::Command& command) {
                  fmt::format("on {}: {}", record.host(), SlowFindingText(*finding)));
     } else if (!finding && slow_.erase(name) > 0) {
       AddEventTo(command, "info", kServerKeepsUpEvent, name,
-                 fmt::format("on {}: it no longer counts as slow", record.host()));
+                 fmt::format("on {}: no longer slow", record.host()));
     }
   }
 }
@@ -127,7 +127,8 @@ void Timeline::AddRoomEvents(const MapSnapshot& map, v1::Command& command) {
     if (is_full) {
       if (!full_.insert_or_assign(name, 0).second) continue;
       AddEventTo(command, "error", kDiskFullEvent, name,
-                 fmt::format("on {}: writes to its placement groups answer ENOSPC", record.host()));
+                 fmt::format("on {}: writes fail with ENOSPC unless other disks have space",
+                             record.host()));
     } else if (told != full_.end() && (!IsNearFull(disk.total_bytes, disk.available_bytes) ||
                                        ++told->second >= kTicksWithRoom)) {
       full_.erase(told);
@@ -163,7 +164,7 @@ Status Timeline::Tick(ServerId self) {
   if (term != announced_) {
     RETURN_IF_ERROR(ReplayEvents());
     AddEventTo(command, "info", "LEADER_ELECTED", fmt::format("metaserver {}", self),
-               fmt::format("it leads in term {}", term));
+               fmt::format("elected leader for term {}", term));
   }
   AddServerEvents(*map, command);
   AddSpeedEvents(*map, command);

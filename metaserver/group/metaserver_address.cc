@@ -10,7 +10,7 @@ Result<std::string> FormatEndpoint(const v1::Endpoint& endpoint) {
   if (endpoint.host().empty() || endpoint.host().size() > kMaxHostBytes ||
       endpoint.host().find_first_of(" ,/") != std::string::npos || endpoint.port() == 0 ||
       endpoint.port() > kMaxPort) {
-    return Fail(ErrorCode::kInvalidArgument, "'{}' port {} is not where a metaserver listens",
+    return Fail(ErrorCode::kInvalidArgument, "invalid metaserver address '{}' port {}",
                 endpoint.host().substr(0, kMaxHostBytes), endpoint.port());
   }
   return Address{endpoint.host(), static_cast<uint16_t>(endpoint.port()), ""}.ToString();
@@ -35,7 +35,7 @@ Result<std::string> FormatMetaserver(const v1::MetaserverAddress& address) {
 Result<v1::MetaserverAddress> ParseMetaserver(std::string_view text) {
   const size_t space = text.find(' ');
   if (space == std::string_view::npos) {
-    return Fail(ErrorCode::kCorruption, "'{}' is not the address of a metaserver", text);
+    return Fail(ErrorCode::kCorruption, "invalid metaserver address '{}'", text);
   }
   v1::MetaserverAddress address;
   ASSIGN_OR_RETURN(*address.mutable_frames(), ParseEndpoint(text.substr(0, space)));

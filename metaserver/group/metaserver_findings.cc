@@ -14,18 +14,18 @@ std::vector<v1::HealthItem> FindingsOf(const RaftNodeStatus& status, const Found
   if (status.core.conflict) add(HealthCode::kMetaConflict, status.trouble);
   if (status.hears_clone) {
     add(HealthCode::kMetaCloned,
-        "a copy of its directory runs at another address, which its log names. The copy takes no "
-        "part: stop it");
+        "a clone of this metaserver is running at another address and is ignored: find the address "
+        "in this metaserver's log, and stop the clone");
   }
   const bool has_lost = status.core.has_lost_entries || (found != nullptr && found->lost_records);
   if (found != nullptr && found->unreadable_rows) {
     add(HealthCode::kMetaDamaged,
-        "a part of its metadata cannot be read, and its log names the file: check its disk, and "
-        "replace this metaserver. Keep its directory until 'cairn meta ls' shows that the new one "
-        "votes: until then it may hold the last copy of some metadata");
+        "part of its metadata cannot be read (its log names the file): check its disk, and replace "
+        "this metaserver. Keep its directory until 'cairn meta ls' shows the new one as a voter: "
+        "until then it may hold the last copy of some metadata");
   } else if (has_lost && !status.core.recovering) {
     add(HealthCode::kMetaDamaged,
-        "its log or its state was damaged or came from an old image, and was refilled: check its "
+        "its log or state was corrupt or came from an old image, and was resynchronized: check its "
         "disk. A restart clears this warning");
   }
   return items;

@@ -52,16 +52,17 @@ Result<raft::Members> FoundersOf(const v1::AdoptMetaserverRequest& request) {
   for (const v1::MetaserverMember& member : request.founders()) {
     ASSIGN_OR_RETURN(const std::string address, FormatMetaserver(member.address()));
     if (member.server() == 0 || !founders.emplace(ServerId(member.server()), address).second) {
-      return Fail(ErrorCode::kInvalidArgument, "founder {} twice, or without an id",
+      return Fail(ErrorCode::kInvalidArgument, "initial member {} is a duplicate or has no id",
                   member.server());
     }
   }
   if (founders.size() > kMaxMetaservers) {
-    return Fail(ErrorCode::kInvalidArgument, "{} metaservers, at most {}", founders.size(),
-                kMaxMetaservers);
+    return Fail(ErrorCode::kInvalidArgument, "too many metaservers: {} (the limit is {})",
+                founders.size(), kMaxMetaservers);
   }
   if (!founders.empty() && !founders.contains(ServerId(request.server()))) {
-    return Fail(ErrorCode::kInvalidArgument, "{} is not among the founders", request.server());
+    return Fail(ErrorCode::kInvalidArgument, "metaserver {} is not an initial member",
+                request.server());
   }
   return founders;
 }
@@ -71,7 +72,8 @@ Result<raft::Members> FoundersOf(const v1::AdoptMetaserverRequest& request) {
 Status MetaserverGroup::Adopt(const v1::AdoptMetaserverRequest& request) {
   if (request.server() == 0 || request.cluster_id().empty() ||
       request.cluster_id().size() > kMaxClusterIdBytes) {
-    return Status(ErrorCode::kInvalidArgument, "an adoption names cluster and server");
+    return Status(ErrorCode::kInvalidArgument,
+                  "a request to join a group must include the cluster id and server id");
   }
   ASSIGN_OR_RETURN(const raft::Members founders, FoundersOf(request));
   const DataIdentity identity = parts_.directory->identity();
@@ -82,7 +84,7 @@ Status MetaserverGroup::Adopt(const v1::AdoptMetaserverRequest& request) {
   // The log first: an identity without a log is one that has lost it (rule M4).
   RETURN_IF_ERROR(parts_.node->Adopt(ServerId(request.server()), founders));
   RETURN_IF_ERROR(parts_.directory->SetIdentity(request.cluster_id(), ServerId(request.server())));
-  LOG_INFO("adopted cluster={} server={}", request.cluster_id(), request.server());
+  LOG_INFO("joined metaserver group cluster={} server={}", request.cluster_id(), request.server());
   if (parts_.on_adopted) parts_.on_adopted();
   return OkStatus();
 }
@@ -167,7 +169,8 @@ bool MetaserverGroup::WasNamed(ServerId id) const {
 void MetaserverGroup::Add(const v1::AddMetaserverRequest& request, Added done) {
   const Result<std::string> address = FormatMetaserver(request.address());
   if (!address) return done(Fail(address.error()));
-  if (!parts_.state->Serves()) return done(Fail(ErrorCode::kNotLeader, "not leading"));
+  if (!parts_.state->Serves())
+    return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
   const raft::Membership membership = this->membership();
   for (ServerId id : membership.All()) {
     if (*membership.AddressOf(id) == *address) return done(AdvanceMember(id));
@@ -217,7 +220,7 @@ void MetaserverGroup::CallNewcomer(const std::string& address, v1::Method method
     if (answer) return done(answer);
     const Status& why = answer.error();
     if (why.code() == ErrorCode::kUnavailable) {
-      return done(Fail(ErrorCode::kNotFound, "the metaserver at {} does not answer: {}",
+      return done(Fail(ErrorCode::kNotFound, "the metaserver at {} is unreachable: {}",
                        target.ToString(), why.message()));
     }
     // A slow one may answer the next time.
@@ -242,7 +245,7 @@ void MetaserverGroup::Meet(const std::string& address, Added done) {
         if (cluster != parts_.directory->identity().cluster_id || !WasNamed(id) ||
             membership().Contains(id)) {
           return done(Fail(ErrorCode::kWrongCluster,
-                           "the metaserver there is number {} of cluster {}", id, cluster));
+                           "that address belongs to metaserver {} of cluster {}", id, cluster));
         }
         ForgetName(address);
         done(AddLearner(id, address));
@@ -304,7 +307,7 @@ Result<v1::AddMetaserverResponse> MetaserverGroup::AddLearner(ServerId id,
   raft::Members learners = core.membership.learners;
   learners.emplace(id, address);
   RETURN_IF_ERROR(parts_.node->ProposeMembership(core.membership.voters, std::move(learners)));
-  LOG_INFO("a metaserver is added as a learner server={} address=\"{}\"", id, address);
+  LOG_INFO("metaserver added as a learner server={} address=\"{}\"", id, address);
   v1::AddMetaserverResponse response;
   response.set_server(id.value);
   response.set_part("learner");
@@ -314,7 +317,8 @@ Result<v1::AddMetaserverResponse> MetaserverGroup::AddLearner(ServerId id,
 
 Result<v1::RemoveMetaserverResponse> MetaserverGroup::Remove(
     const v1::RemoveMetaserverRequest& request) {
-  if (!parts_.state->Serves()) return Fail(ErrorCode::kNotLeader, "not leading");
+  if (!parts_.state->Serves())
+    return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
   const ServerId id(request.server());
   const RaftNodeStatus status = parts_.node->Describe();
   v1::RemoveMetaserverResponse response;
@@ -333,13 +337,13 @@ Result<v1::RemoveMetaserverResponse> MetaserverGroup::Remove(
     return other == status.self || (peer != nullptr && peer->active);
   };
   if (voters.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, "metaserver {} is the last one", id);
+    return Fail(ErrorCode::kInvalidArgument, "cannot remove metaserver {}: it is the last one", id);
   }
   // The change itself needs their majority: without it nobody could lead any more.
   if (!left.HasQuorum(heard)) {
     return Fail(
         ErrorCode::kBelowMinActive,
-        "without metaserver {} no majority of those left would be heard: bring one back first", id);
+        "removing metaserver {} would lose the quorum: bring an offline metaserver back first", id);
   }
   const Status proposed = parts_.node->ProposeMembership(std::move(voters), std::move(learners));
   if (!proposed.ok() && proposed.code() != ErrorCode::kBusy) return Fail(proposed);
@@ -356,7 +360,9 @@ void MetaserverGroup::GetStateHash(const v1::GetStateHashRequest& request, Hashe
   if (request.index() != 0) {
     response.set_index(request.index());
     const std::optional<uint64_t> hash = parts_.state->HashAt(LogIndex(request.index()));
-    if (!hash) return done(Fail(ErrorCode::kNotFound, "no mark at {} is known", request.index()));
+    if (!hash)
+      return done(
+          Fail(ErrorCode::kNotFound, "no state hash is recorded at index {}", request.index()));
     response.set_hash(*hash);
     return done(response);
   }

@@ -18,7 +18,7 @@ Result<Response> CallMember(ChannelPool& channels, const std::string& address, v
   Result<Response> answer =
       channels.Get(target)->Call<Response>(method, request, Deadline::After(kVersionCallTime));
   if (answer) return answer;
-  return Fail(ErrorCode::kBusy, "the metaserver at {} does not confirm its version: {}",
+  return Fail(ErrorCode::kBusy, "cannot get the version of the metaserver at {}: {}",
               target.ToString(), answer.error().message());
 }
 
@@ -59,7 +59,8 @@ Status MetaserverGroup::PrepareMember(ServerId id, const std::string& address, u
 // prepared for the format of this directory.
 Status MetaserverGroup::PrepareAllNow(uint32_t version) {
   const RaftNodeStatus status = parts_.node->Describe();
-  if (status.core.changing) return Status(ErrorCode::kBusy, "the group of metaservers is changing");
+  if (status.core.changing)
+    return Status(ErrorCode::kBusy, "a metaserver membership change is in progress");
   const raft::Membership& members = status.core.membership;
   std::vector<ServerId> others = members.All();
   std::erase(others, status.self);
@@ -79,7 +80,7 @@ Status MetaserverGroup::PrepareAllNow(uint32_t version) {
 
 void MetaserverGroup::PrepareAll(uint32_t version, Prepared done) {
   const Term term = parts_.state->ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver does not lead"));
+  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
   caller_.Submit([this, version, term, done = std::move(done)] {
     const Status status = PrepareAllNow(version);
     status.ok() ? done(term) : done(Fail(status));

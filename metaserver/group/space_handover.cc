@@ -49,8 +49,7 @@ void HandOverForSpace(RaftNode& node, const SuccessorWatch::Ask& ask) {
       ChooseLeaderWithSpace(others, status.core.membership.voters.size(), status.core.commit);
   if (!next) return;
   const Status begun = node.TransferLeadership(*next);
-  LOG_WARN("the disk is nearly full, so another member should lead server={} result={}", *next,
-           begun);
+  LOG_WARN("the disk is nearly full, transferring leadership server={} result={}", *next, begun);
 }
 
 }  // namespace cairn

@@ -82,7 +82,7 @@ Result<v1::Command> ClusterResources::PlanCreation(const v1::Pool& pool,
                      PlanGroups(id, pool.copies(), servers));
     for (v1::PlacementGroup& group : groups) *create.add_groups() = std::move(group);
   }
-  LOG_INFO("placement groups are made pool={} groups={} copies={} servers={}", id, count,
+  LOG_INFO("creating placement groups pool={} groups={} copies={} servers={}", id, count,
            pool.copies(), servers.size());
   return command;
 }
@@ -177,7 +177,7 @@ ClusterResources::Room ClusterResources::CurrentRoom() const {
 
 Result<ClusterSpace::Space> ClusterResources::CurrentSpace() const {
   if (const std::optional<Space> space = CurrentRoom().space) return *space;
-  return Fail(ErrorCode::kUnavailable, "no chunkserver has said how much room it has");
+  return Fail(ErrorCode::kUnavailable, "no chunkserver has reported its free space yet");
 }
 
 void ClusterResources::DescribeServers(bool with_addresses,

@@ -178,8 +178,8 @@ Result<v1::ClusterMap> MapForMount(const MapSnapshot& map, const v1::FetchMapReq
 Status CheckRoomForGroups(const MapSnapshot& map, uint32_t groups, uint32_t copies) {
   if (map.groups.size() + groups > kMostGroupsOfCluster) {
     return Status::Error(ErrorCode::kTooLarge,
-                         "the cluster has {} placement groups and cannot take {} more, because the "
-                         "limit is {}. Use a number of copies that has its groups already",
+                         "the cluster has {} placement groups, and {} more would exceed the limit "
+                         "of {}. Choose a number of copies that is already in use",
                          map.groups.size(), groups, kMostGroupsOfCluster);
   }
   if (map.cluster_version >= kLargeMapClusterVersion) return OkStatus();
@@ -195,10 +195,10 @@ Status CheckRoomForGroups(const MapSnapshot& map, uint32_t groups, uint32_t copi
 
 Status CheckRoomForDisk(const MapSnapshot& map) {
   if (map.servers.size() < kMostDisksOfCluster) return OkStatus();
-  return Status::Error(ErrorCode::kTooLarge,
-                       "the cluster has {} disks, which is the limit. 'cairn disk remove' makes "
-                       "room for this one",
-                       map.servers.size());
+  return Status::Error(
+      ErrorCode::kTooLarge,
+      "the cluster has reached the limit of {} disks; remove one with 'cairn disk remove' first",
+      map.servers.size());
 }
 
 }  // namespace cairn

@@ -6,6 +6,8 @@
 #include <chrono>
 #include <optional>
 
+#include "common/units.h"
+
 namespace cairn {
 namespace {
 
@@ -60,10 +62,11 @@ std::string ExplainAbsence(const ClusterShape& shape, const GroupCopies& copies,
   if (awaited == nullptr) return "";
   const std::string name = NameOf(shape, *awaited);
   if (const auto seconds = GraceSeconds(shape, copies, *awaited, policy)) {
-    return fmt::format("copying starts in {} s, unless {} returns", *seconds, name);
+    return fmt::format("copying starts in {}, unless {} returns",
+                       DurationInWords(static_cast<uint64_t>(*seconds)), name);
   }
   if (awaited->in_maintenance) return name + " is in maintenance";
-  return name + " may be back soon, and no other can take its copies";
+  return name + " may return soon, and no replacement is available";
 }
 
 // What the servers without a copy could do.
@@ -77,7 +80,7 @@ std::string ExplainTargets(const ClusterShape& shape, const v1::PlacementGroup& 
     if (!there) continue;
     ++in_service;
     if (FindMember(group, id) != nullptr) continue;
-    if (MayTakeGroups(target, policy)) return "it waits for its turn";
+    if (MayTakeGroups(target, policy)) return "queued for repair";
     ++free_but_full;
   }
   if (free_but_full > 0) {
@@ -109,7 +112,7 @@ GroupCopies CountCopies(const ClusterShape& shape, const v1::PlacementGroup& gro
 std::string ExplainWait(const ClusterShape& shape, const v1::PlacementGroup& group,
                         const MovePolicy& policy) {
   const GroupCopies copies = CountCopies(shape, group);
-  if (copies.serving == 0) return "no copy is up";
+  if (copies.serving == 0) return "no replica is online";
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
     const bool coming = member.state() == v1::MEMBER_SYNCING && !member.passed_by() &&

@@ -84,7 +84,8 @@ class MemberChooser {
 
 Result<std::vector<const PlacementServer*>> PlanGroupMembers(
     PoolId pool, uint32_t copies, std::span<const PlacementServer> servers) {
-  if (copies == 0) return Fail(ErrorCode::kInvalidArgument, "pool {} keeps no copies", pool);
+  if (copies == 0)
+    return Fail(ErrorCode::kInvalidArgument, "pool {} has a replica count of 0", pool);
   if (servers.size() < copies) {
     return Fail(ErrorCode::kUnavailable,
                 "{} copies need {} chunkservers: {} are up, {} are missing", copies, copies,

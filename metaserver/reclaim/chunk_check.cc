@@ -150,7 +150,7 @@ Status ChunkCheck::ConfirmLeads(const Walk& walk) {
   auto answered = [&] { return answer->leads.has_value(); };
   const bool heard = AwaitUntil(answer->mu, absl::Condition(&answered), walk.deadline);
   if (heard && *answer->leads) return OkStatus();
-  return Status(ErrorCode::kNotLeader, "leadership was lost in the middle of the page");
+  return Status(ErrorCode::kNotLeader, "leadership was lost during the chunk check");
 }
 
 Result<ChunkCheck::Sight> ChunkCheck::See(const Walk& walk, const Load& load) {
@@ -258,7 +258,8 @@ void ChunkCheck::SetAside(const Walk& walk, const Sight& sight,
 }
 
 Status ChunkCheck::CheckRange(Walk& walk) {
-  if (walk.deadline.Passed()) return Status(ErrorCode::kDeadlineExceeded, "the page took too long");
+  if (walk.deadline.Passed())
+    return Status(ErrorCode::kDeadlineExceeded, "the chunk check timed out");
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   const std::map<ServerId, v1::ServerRecord> servers = ServersToAsk(*map, walk);
   const auto limit = static_cast<uint32_t>(
@@ -294,14 +295,14 @@ Status ChunkCheck::CheckRange(Walk& walk) {
 Result<v1::CheckChunksResponse> ChunkCheck::Page(const v1::CheckChunksRequest& request,
                                                  Deadline deadline) {
   const Term term = state_.ServingTerm();
-  if (term == Term()) return Fail(ErrorCode::kNotLeader, "this metaserver does not lead");
-  if (!state_.IsBorn()) return Fail(ErrorCode::kUnavailable, "there is no cluster yet");
+  if (term == Term()) return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (!state_.IsBorn()) return Fail(ErrorCode::kUnavailable, "the cluster is not initialized");
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   if (map->restoring) return Fail(RestoreNotConfirmed());
   Walk walk{term, request.repair(), deadline, EndOf(InodeId(request.after_inode()))};
   if (request.last_inode() != 0) {
     if (request.last_inode() <= request.after_inode()) {
-      return Fail(ErrorCode::kInvalidArgument, "no inode lies after {} and up to {}",
+      return Fail(ErrorCode::kInvalidArgument, "invalid inode range: after {} and up to {}",
                   request.after_inode(), request.last_inode());
     }
     walk.last = EndOf(InodeId(request.last_inode()));

@@ -15,7 +15,7 @@ constexpr int kMostChunksLookedUp = 1000;
 Result<v1::LookUpChunksResponse> LookUpChunks(const ReadView& view,
                                               const v1::LookUpChunksRequest& request) {
   if (request.chunks_size() > kMostChunksLookedUp) {
-    return Fail(ErrorCode::kTooLarge, "{} chunks at once, at most {} are allowed",
+    return Fail(ErrorCode::kTooLarge, "too many chunks in one request: {} (the limit is {})",
                 request.chunks_size(), kMostChunksLookedUp);
   }
   std::set<InodeId> inodes;

@@ -88,8 +88,8 @@ class LayerCollector::UserRowCheck {
     RETURN_IF_ERROR(view.Scan(kLayerUserPrefix, first, count));
     next_in_use_ = next;
     if (found <= counted) return OkStatus();
-    return Status::Error(ErrorCode::kCorruption, "layer {} counts {} users, and has more", layer,
-                         counted);
+    return Status::Error(ErrorCode::kCorruption, "the reference count of layer {} is too low: {}",
+                         layer, counted);
   }
 
  private:
@@ -131,7 +131,7 @@ void LayerCollector::Start() {
   thread_.Start("layer-collector", kCollectorSleep, [this] {
     const Result<std::optional<Duration>> pause = RunOnce();
     if (!pause && parts_.state.Serves()) {
-      LOG_WARN("layers could not be collected reason=\"{}\"", pause.error());
+      LOG_WARN("layer garbage collection failed reason=\"{}\"", pause.error());
     }
     const Duration time = pause ? pause->value_or(kCollectorSleep) : kCollectorRetry;
     thread_.SetPeriod(time);
@@ -230,8 +230,7 @@ Status LayerCollector::VisitMarkedLayers(Round& round) {
     if (put_off_.contains(layer)) continue;
     const Status visited = Visit(layer, round);
     if (visited.ok()) continue;
-    LOG_WARN("the rows of a layer cannot be used, run 'cairn fsck' layer={} reason=\"{}\"", layer,
-             visited);
+    LOG_WARN("invalid layer metadata, run 'cairn fsck' layer={} reason=\"{}\"", layer, visited);
     PutOff(layer, kLookAtBrokenLayer, visited);
   }
   round.is_due_soon |= first != InodeId() || next_layer_ != InodeId();
@@ -384,7 +383,7 @@ bool LayerCollector::BeginFreeze(Round& round) {
   }
   parts_.recall_and_propose(std::move(files), std::move(command),
                             [freeze = freeze_](const Status& status) {
-                              if (!status.ok()) LOG_DEBUG("freeze put off reason=\"{}\"", status);
+                              if (!status.ok()) LOG_DEBUG("freeze postponed reason=\"{}\"", status);
                               freeze->has_succeeded = status.ok();
                               freeze->has_ended = true;
                             });
@@ -416,7 +415,7 @@ Status LayerCollector::AdvanceEra(Round& round) {
 }
 
 void LayerCollector::PutOff(InodeId layer, Duration time, const Status& why) {
-  LOG_DEBUG("removal of a layer put off layer={} reason=\"{}\"", layer, why);
+  LOG_DEBUG("layer removal postponed layer={} reason=\"{}\"", layer, why);
   put_off_[layer] = parts_.clock.Now() + time;
 }
 

@@ -119,7 +119,7 @@ std::optional<Duration> LayerFolder::RunOnce() {
   const BootTime began = clock_.Now();
   has_worked_ = false;
   const Status status = work_.empty() ? OkStatus() : RunRound();
-  if (!status.ok()) LOG_WARN("layers could not be folded reason=\"{}\"", status);
+  if (!status.ok()) LOG_WARN("cannot merge layers reason=\"{}\"", status);
   failing_ = static_cast<size_t>(
       std::ranges::count_if(work_, [](const auto& entry) { return entry.second.failures > 0; }));
   if (has_worked_ && status.ok()) return std::min(clock_.Now() - began, kLongestFoldRest);
@@ -269,9 +269,9 @@ void LayerFolder::PutOff(InodeId layer, const Status& why) {
   budget_.Release(work.upper, work.next_chunk, UINT64_MAX);  // It must not block other folds.
   work.must_copy |= why.code() == ErrorCode::kNotSupported;
   if (IsLastingFoldError(why) && work.failures++ == 1) {
-    LOG_WARN("a layer cannot be folded, and keeps its room layer={} reason=\"{}\"", layer, why);
+    LOG_WARN("cannot merge layer, its space is not reclaimed layer={} reason=\"{}\"", layer, why);
   }
-  LOG_DEBUG("fold put off layer={} reason=\"{}\"", layer, why);
+  LOG_DEBUG("merge postponed layer={} reason=\"{}\"", layer, why);
   const int doublings = std::min(work.failures, kMostFoldRetryDoublings);
   work.not_before = clock_.Now() + kFoldRetry * (1 << doublings);
 }

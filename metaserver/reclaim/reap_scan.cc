@@ -15,7 +15,8 @@ constexpr size_t kMaxRowsPerScan = 10000;
 
 // Orphan and trim keys end in the inode, eight bytes big-endian.
 Result<InodeId> InodeOfKey(std::string_view key) {
-  if (key.size() != 9) return Fail(ErrorCode::kCorruption, "a key of {} bytes", key.size());
+  if (key.size() != 9)
+    return Fail(ErrorCode::kCorruption, "invalid key length: {} bytes", key.size());
   uint64_t value = 0;
   for (const char byte : key.substr(1)) value = value << 8 | static_cast<uint8_t>(byte);
   return InodeId(value);

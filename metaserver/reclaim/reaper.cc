@@ -69,7 +69,7 @@ void Reaper::Stop() {
 }
 
 void Reaper::Defer(const ReapItem& item, const Status& why) {
-  LOG_DEBUG("chunk removal put off inode={} reason=\"{}\"", item.inode, why);
+  LOG_DEBUG("chunk removal postponed inode={} reason=\"{}\"", item.inode, why);
   deferred_[{item.inode, item.whole}] = clock_.Now() + kRetryAfter;
 }
 

@@ -18,7 +18,8 @@ constexpr Duration kMeterPageTime = std::chrono::seconds(30);
 void DiskRemovalMeter::Measure(const v1::SnapshotRow& snapshot, std::string cursor, Done done) {
   if (++waiting_ > kMostMeterPagesWaiting) {
     --waiting_;
-    return done(Fail(ErrorCode::kBusy, "too many others measure snapshots just now"));
+    return done(
+        Fail(ErrorCode::kBusy, "too many snapshot size estimates are running; try again later"));
   }
   thread_.Submit([this, snapshot, cursor = std::move(cursor), done = std::move(done)] {
     const Result<v1::RemoveSnapshotResponse> page = MeasurePage(snapshot, cursor);

@@ -161,7 +161,7 @@ Result<RemovalPage> PlanSnapshotRemoval(const ReadView& view, const v1::Snapshot
   const std::string list = SavedRowListPrefix(InodeId(snapshot.directory()), snapshot.era());
   const std::string inodes = SavedRowPrefix(schema::InodeKey(InodeId())).substr(0, 2);
   if (!cursor.empty() && !cursor.starts_with(inodes)) {
-    return Fail(ErrorCode::kInvalidArgument, "no page of a dry run has ended with this cursor");
+    return Fail(ErrorCode::kInvalidArgument, "invalid dry-run cursor");
   }
   std::vector<std::string> keys;
   const std::string from = list + (cursor.empty() ? inodes : std::string(cursor));

@@ -62,7 +62,8 @@ class RemovalRound {
       ASSIGN_OR_RETURN(const v1::PlacementGroup* group, AddressChunk(map_, item.layout, chunk));
       if (group == nullptr || !groups.emplace(group->id()).second) continue;
       if (!IsGroupQuiet(*group, map_, parts_.registry)) {
-        return Status::Error(ErrorCode::kUnavailable, "group {} is not whole", group->id());
+        return Status::Error(ErrorCode::kUnavailable, "placement group {} is degraded",
+                             group->id());
       }
     }
     return OkStatus();
@@ -86,7 +87,8 @@ class RemovalRound {
       const v1::PlacementGroup* group = after.FindGroup(id);
       if (group == nullptr || group->epoch() != map_.FindGroup(id)->epoch() ||
           !IsGroupQuiet(*group, after, parts_.registry)) {
-        return Status::Error(ErrorCode::kStaleEpoch, "group {} has moved on", id);
+        return Status::Error(ErrorCode::kStaleEpoch, "the epoch of placement group {} has changed",
+                             id);
       }
     }
     return OkStatus();
@@ -111,7 +113,7 @@ Result<const v1::PlacementGroup*> AddressChunk(const MapSnapshot& map, const v1:
   }
   const PgId id = LocateChunk(groups, layout.seed(), chunk.index());
   const v1::PlacementGroup* group = map.FindGroup(id);
-  if (group == nullptr) return Fail(ErrorCode::kUnavailable, "group {} is not whole", id);
+  if (group == nullptr) return Fail(ErrorCode::kUnavailable, "placement group {} is degraded", id);
   if (group->lost()) return nullptr;
   chunk.set_group(id.value);
   chunk.set_epoch(group->epoch());

@@ -18,7 +18,7 @@ std::shared_ptr<PagesOfServers> AskAll(ChunkInspector& inspector,
                                        Deadline deadline) {
   const auto answers = std::make_shared<PagesOfServers>();
   for (const auto& [server, from] : after) {
-    answers->emplace(server, Fail(ErrorCode::kUnavailable, "no answer"));
+    answers->emplace(server, Fail(ErrorCode::kUnavailable, "no response"));
   }
   const auto left = std::make_shared<Countdown>(after.size());
   for (const auto& [server, from] : after) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "common/units.h"
 #include "metaserver/placement/explain_wait.h"
 #include "metaserver/placement/group_row.h"
 
@@ -209,13 +210,11 @@ v1::NoteRepairCommand RepairTracker::End(WallTime wall) {
   event.set_subject(names_copies ? fmt::format("the copies that {} held", servers) : servers);
   const int64_t seconds =
       std::max<int64_t>(0, record_.ended().seconds() - record_.started().seconds());
-  const std::string copied =
-      copied_ ? BytesText(*copied_) + " copied" : "and copied where it differed,";
-  event.set_text(
-      fmt::format("{}: {}, {} compared, {} in {} s",
-                  only_moves_ ? "all copies are where they should be" : "all copies are back",
-                  GroupsText(record_.groups_total()), BytesText(record_.done_bytes()), copied,
-                  seconds));
+  const std::string copied = copied_ ? BytesText(*copied_) + " copied" : "differences copied";
+  event.set_text(fmt::format("{}: {}, {} compared, {} in {}",
+                             only_moves_ ? "all copies moved" : "redundancy restored",
+                             GroupsText(record_.groups_total()), BytesText(record_.done_bytes()),
+                             copied, DurationInWords(static_cast<uint64_t>(seconds))));
   return note;
 }
 

@@ -24,7 +24,7 @@ void RepairWatch::Start(std::function<void()> each_second) {
   thread_.Start("repair-watch", std::chrono::seconds(1), [this] {
     if (each_second_) each_second_();
     const Status status = Tick();
-    if (!status.ok()) LOG_WARN("the state of repair could not be recorded reason=\"{}\"", status);
+    if (!status.ok()) LOG_WARN("cannot record repair progress reason=\"{}\"", status);
   });
 }
 

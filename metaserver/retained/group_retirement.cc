@@ -48,7 +48,8 @@ Status VisitAllInodes(const ReadView& view, const std::function<bool()>& is_want
   RETURN_IF_ERROR(ScanRows<v1::QueuedTrash>(view, small, small, [&](auto, const auto& row) {
     return look(row.kept().inode(), LayerUser::Kind::kTrash);
   }));
-  return is_aborted ? Status(ErrorCode::kNotLeader, "this metaserver no longer leads") : OkStatus();
+  return is_aborted ? Status(ErrorCode::kNotLeader, "this metaserver is no longer the leader")
+                    : OkStatus();
 }
 
 std::set<PgId> FindLostGroups(const MapSnapshot& map) {

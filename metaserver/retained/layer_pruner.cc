@@ -38,7 +38,7 @@ Result<std::optional<LayerFold>> PlanPruneOf(const ReadView& view, InodeId id, U
 }  // namespace
 
 Status LayerPruner::RunPass(bool is_disk_full) {
-  if (parts_.clock.Now() < next_era_) return {ErrorCode::kBusy, "it has pruned recently"};
+  if (parts_.clock.Now() < next_era_) return {ErrorCode::kBusy, "the layer was pruned recently"};
   std::vector<Candidate> candidates;
   RETURN_IF_ERROR(scan_.ForEachPage<v1::LayerRecord>(
       kLayerPrefix, std::string(kLayerPrefix), [&](const ReadView& view, const auto& page) {
@@ -55,7 +55,7 @@ Status LayerPruner::RunPass(bool is_disk_full) {
   const Duration took = parts_.clock.Now() - began;
   scan_.NoteWait(took);
   next_era_ = parts_.clock.Now() + std::max(kPruneInterval, took);
-  return {ErrorCode::kBusy, "chunks that were being written are left"};
+  return {ErrorCode::kBusy, "chunks with writes in progress were skipped"};
 }
 
 // The collector reports layers whose rows cannot be read.
@@ -103,7 +103,7 @@ Status LayerPruner::Prune(const Candidate& candidate) {
     const std::unique_ptr<ReadView> view = parts_.state.View();
     ASSIGN_OR_RETURN(const auto now, PlanPruneOf(*view, candidate.shared, UserCheck::kRows));
     if (!now || now->fold.SerializeAsString() != candidate.prune.fold.SerializeAsString()) {
-      return {ErrorCode::kBusy, "its users have changed"};
+      return {ErrorCode::kBusy, "the references to the layer have changed"};
     }
     ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*view));
     ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps.Get());

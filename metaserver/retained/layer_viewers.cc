@@ -42,7 +42,7 @@ Status CheckUserRows(const ReadView& view, InodeId layer, uint64_t counted) {
   uint64_t found = 0;
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](auto, auto) { return ++found <= counted; }));
   if (found == counted) return OkStatus();
-  return Status::Error(ErrorCode::kCorruption, "layer {} miscounts its users", layer);
+  return Status::Error(ErrorCode::kCorruption, "layer {} has an incorrect reference count", layer);
 }
 
 }  // namespace

@@ -55,7 +55,7 @@ class PacedScan {
       if (page.size() < kRowsPerPage) return OkStatus();
       from = page.back().first + '\0';
     }
-    return {ErrorCode::kNotLeader, "this metaserver no longer leads"};
+    return {ErrorCode::kNotLeader, "this metaserver is no longer the leader"};
   }
 
  private:

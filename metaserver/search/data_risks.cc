@@ -87,7 +87,7 @@ std::string GroupsAtRiskText(const DataRisks& risks, v1::Risk risk, const Cluste
   }
   if (groups == 0) return "";
   return fmt::format("{} ({})", GroupsText(groups),
-                     sized == groups ? BytesText(bytes) : "size not known");
+                     sized == groups ? BytesText(bytes) : "size unknown");
 }
 
 }  // namespace
@@ -167,23 +167,23 @@ DataRisks LookAtRemoval(const MapSnapshot& map, const ServersHealth& servers,
 
 std::string DescribeRemoval(const MapSnapshot& map, const ServersHealth& servers,
                             const ClusterShape& shape, ServerId disk) {
-  if (map.restoring) return "What it alone holds is not known until the restore is confirmed";
+  if (map.restoring) return "The effect of removing it is unknown until the restore is confirmed";
   const DataRisks risks = LookAtRemoval(map, servers, {disk});
   if (risks.empty()) {
     return fmt::format(
-        "Giving it up would lose nothing now, as 'cairn disk remove {} --dry-run' confirms", disk);
+        "Removing it would lose nothing now; verify with 'cairn disk remove {} --dry-run'", disk);
   }
   const std::string lost = GroupsAtRiskText(risks, v1::RISK_WOULD_BE_LOST, shape);
   const std::string doubted = GroupsAtRiskText(risks, v1::RISK_MAY_BE_LOST, shape);
   std::vector<std::string> losses;
   if (!lost.empty()) losses.push_back("would lose " + lost);
   if (!doubted.empty())
-    losses.push_back("may lose " + doubted + " whose other copies do not serve");
+    losses.push_back("may lose " + doubted + " whose other copies are unavailable");
   if (!risks.chunks.empty()) {
     losses.push_back(
-        fmt::format("may lose {} chunks that are damaged elsewhere", risks.chunks.size()));
+        fmt::format("may lose {} chunks whose other copies are corrupt", risks.chunks.size()));
   }
-  return fmt::format("Giving it up {}: 'cairn disk remove {} --dry-run' lists the files",
+  return fmt::format("Removing it {}: 'cairn disk remove {} --dry-run' lists the files",
                      absl::StrJoin(losses, ", and "), disk);
 }
 

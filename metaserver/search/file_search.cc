@@ -153,7 +153,7 @@ class SearchPage final : public TreeVisitor {
  private:
   Status LoadPrescription() {
     if (search_.stack().empty())
-      return Status(ErrorCode::kInvalidArgument, "no directory is named");
+      return Status(ErrorCode::kInvalidArgument, "no directory specified");
     ASSIGN_OR_RETURN(const auto top, LoadDirectory(view_, InodeId(search_.stack(0).directory())));
     const v1::Pool* pool = map_.FindPool(PoolOf(top.layout_policy()));
     if (pool != nullptr) page_.set_prescribed_copies(pool->copies());

@@ -42,7 +42,7 @@ Status VisitEntry(const v1::DentryRecord& entry, WalkStack& stack, TreeVisitor& 
 }  // namespace
 
 Status WalkTree(const ReadView& view, int max_entries, WalkStack& stack, TreeVisitor& visitor) {
-  if (stack.empty()) return Status(ErrorCode::kInvalidArgument, "no directory is named");
+  if (stack.empty()) return Status(ErrorCode::kInvalidArgument, "no directory specified");
   RETURN_IF_ERROR(LoadDirectory(view, InodeId(stack.Get(0).directory())));
   for (int left = max_entries; !stack.empty() && left > 0 && !visitor.IsFull();) {
     const int most = std::min(left, kEntriesPerScan);

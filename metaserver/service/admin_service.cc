@@ -181,7 +181,7 @@ Result<v1::WhereResponse> AdminService::Where(const v1::WhereRequest& request) {
 
 Status AdminService::SetFaults(const v1::SetFaultsRequest& request) {
   if (parts_.faults == nullptr) {
-    return Status(ErrorCode::kUnimplemented, "this build takes no fault plan");
+    return Status(ErrorCode::kUnimplemented, "this build does not support fault injection");
   }
   ASSIGN_OR_RETURN(std::vector<FaultRule> rules, ParseFaultRules(request.rules()));
   LOG_WARN("fault plan set rules={}", rules.size());
@@ -197,7 +197,7 @@ void AdminService::SetPool(const v1::SetPoolRequest& request, std::function<void
     return done(Status::Error(ErrorCode::kNotFound, "there is no pool {}", request.pool()));
   }
   if (request.min_active() < 1 || request.min_active() > pool->copies()) {
-    return done(Status::Error(ErrorCode::kInvalidArgument, "min_active is 1 to {}, not {}",
+    return done(Status::Error(ErrorCode::kInvalidArgument, "min_active must be 1 to {}, not {}",
                               pool->copies(), request.min_active()));
   }
   v1::Command command;

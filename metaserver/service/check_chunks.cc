@@ -47,7 +47,7 @@ void CheckChunksService::Ask(const PageCall& call) {
     if (stopping_) {
       refused = StoppingStatus();
     } else if (waiting_.size() >= kMostPagesWaiting) {
-      refused = Status(ErrorCode::kBusy, "too many others compare chunks just now");
+      refused = Status(ErrorCode::kBusy, "too many chunk checks are running; try again later");
     } else {
       waiting_.push_back(call);
     }

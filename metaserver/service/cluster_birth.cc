@@ -25,15 +25,17 @@ bool IsClusterId(const std::string& id) {
 Status CheckBirth(const v1::FoundClusterRequest& request) {
   if (!IsClusterId(request.cluster_id())) {
     return Status::Error(ErrorCode::kInvalidArgument,
-                         "a cluster id is 1 to {} letters, digits, '-' or '_'", kMaxClusterIdBytes);
+                         "a cluster id must be 1 to {} letters, digits, '-' or '_'",
+                         kMaxClusterIdBytes);
   }
   if (request.copies() < 1 || request.copies() > kMaxCopies) {
-    return Status::Error(ErrorCode::kInvalidArgument, "copies is 1 to {}, not {}", kMaxCopies,
+    return Status::Error(ErrorCode::kInvalidArgument, "copies must be 1 to {}, not {}", kMaxCopies,
                          request.copies());
   }
   if (request.min_active() > request.copies()) {
-    return Status::Error(ErrorCode::kInvalidArgument, "min_active {} is more than {} copies",
-                         request.min_active(), request.copies());
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "min_active {} exceeds the number of copies ({})", request.min_active(),
+                         request.copies());
   }
   return CheckRetention(request.trash_seconds());
 }
@@ -52,7 +54,7 @@ void ProposeBirth(const BirthParts& parts, v1::Command command, std::function<vo
   parts.state->Propose(std::move(command),
                        [parts, done = std::move(done)](const Result<v1::Outcome>& outcome) {
                          const Status status = StatusOfOutcome(outcome);
-                         if (status.ok()) LOG_INFO("cluster founded");
+                         if (status.ok()) LOG_INFO("cluster initialized");
                          done(status);
                        });
 }
@@ -66,7 +68,7 @@ void FoundAtVersion(const BirthParts& parts, const v1::FoundClusterRequest& requ
   parts.prepare(version, [parts, request, version, done](const Result<Term>& term) {
     if (!term) {
       if (term.error().code() != ErrorCode::kNotSupported) return done(term.error());
-      LOG_WARN("the cluster begins below version {} reason=\"{}\"", version,
+      LOG_WARN("initializing the cluster below version {} reason=\"{}\"", version,
                term.error().message());
       return FoundAtVersion(parts, request, version - 1, done);
     }
@@ -99,7 +101,7 @@ void FoundCluster(const BirthParts& parts, const v1::FoundClusterRequest& reques
   }
   const DataIdentity identity = parts.directory->identity();
   if (identity.cluster_id.empty()) {
-    return done(Status(ErrorCode::kNotLeader, "this metaserver was adopted by nobody yet"));
+    return done(Status(ErrorCode::kNotLeader, "this metaserver has not joined a group yet"));
   }
   if (identity.cluster_id != request.cluster_id()) {
     return done(Status::Error(ErrorCode::kWrongCluster, "this directory belongs to cluster {}",

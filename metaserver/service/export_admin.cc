@@ -22,8 +22,8 @@ Result<InodeId> FindExportDirectory(const ReadView& view, const std::string& pat
   const Result<InodeId> inode = FindInode(view, InodeId(0), path);
   if (!inode && inode.error().code() == ErrorCode::kNotFound) {
     return Fail(ErrorCode::kNotFound,
-                "the cluster has no directory {}; give the path without the mount point, and make "
-                "the directory first",
+                "the cluster has no directory {}; give the path without the mount point, and "
+                "create the directory first",
                 path);
   }
   RETURN_IF_ERROR(inode);
@@ -34,12 +34,13 @@ Result<InodeId> FindExportDirectory(const ReadView& view, const std::string& pat
 }
 
 Result<v1::Export> CompleteExport(ReplicatedState& state, v1::Export rule) {
-  if (!state.Serves()) return Fail(ErrorCode::kNotLeader, "this metaserver does not lead");
+  if (!state.Serves()) return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
   RETURN_IF_ERROR(CheckIdentityName(rule.name()));
   // A restriction of a newer release must not be stored and then ignored.
   if (!v1::SquashMode_IsValid(rule.squash()) ||
       !v1::Export::GetReflection()->GetUnknownFields(rule).empty()) {
-    return Fail(ErrorCode::kNotSupported, "the export has options that this release does not know");
+    return Fail(ErrorCode::kNotSupported,
+                "the export has options that this release does not support");
   }
   ASSIGN_OR_RETURN(const InodeId inode, FindExportDirectory(*state.View(), rule.path()));
   rule.set_inode(inode.value);

@@ -41,7 +41,7 @@ Status CheckNewPool(uint32_t copies, const MapSnapshot& map, const ServerRegistr
 Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
                                 const v1::SetLayoutRequest& request) {
   if (!parts.state->Serves()) {
-    return Fail(ErrorCode::kNotLeader, "only the leader hears the chunkservers");
+    return Fail(ErrorCode::kNotLeader, "only the leader has the status of the chunkservers");
   }
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts.maps->Get());
   RETURN_IF_ERROR(CheckNewPool(request.copies(), *map, *parts.registry));

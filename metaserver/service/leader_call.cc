@@ -37,7 +37,8 @@ class LeaderCall final : public ServerCall {
   void Confirm(std::function<void(ServerCall&)> answer) {
     state_.ConfirmLeadership(term_, [call = call_, answer = std::move(answer)](bool leads) {
       if (leads) return answer(*call);
-      call->Fail(Status(ErrorCode::kUnavailable, "leadership was lost before the answer"));
+      call->Fail(
+          Status(ErrorCode::kUnavailable, "leadership was lost before the request completed"));
     });
   }
 
@@ -52,7 +53,7 @@ std::shared_ptr<ServerCall> MakeLeaderCall(std::shared_ptr<ServerCall> call,
                                            ReplicatedState& state) {
   const Term term = state.ServingTerm();
   if (term != Term()) return std::make_shared<LeaderCall>(std::move(call), state, term);
-  call->Fail(Status(ErrorCode::kNotLeader, "this metaserver does not lead"));
+  call->Fail(Status(ErrorCode::kNotLeader, "this metaserver is not the leader"));
   return nullptr;
 }
 

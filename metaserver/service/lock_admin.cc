@@ -30,7 +30,7 @@ class LockAdmin {
 void LockAdmin::Break(const Call<v1::BreakLockRequest, v1::BreakLockResponse>& call) {
   const v1::BreakLockRequest& request = call.request();
   if (request.inode() == 0) {
-    return call.Fail(Status(ErrorCode::kInvalidArgument, "the locks of which file?"));
+    return call.Fail(Status(ErrorCode::kInvalidArgument, "no file specified"));
   }
   v1::Command command;
   command.mutable_break_lock()->set_inode(request.inode());

@@ -8,6 +8,7 @@
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
 #include "common/printable.h"
+#include "common/units.h"
 #include "metaserver/cluster/outcome.h"
 #include "metaserver/cluster/release.h"
 #include "metaserver/diagnosis/timeline.h"
@@ -67,8 +68,9 @@ Result<v1::Command> ServerAdmin::MakeSetServer(const v1::SetServerRequest& reque
   const bool maintenance = request.state() == v1::SERVER_MAINTENANCE;
   if (maintenance &&
       (request.maintenance_seconds() == 0 || request.maintenance_seconds() > kLongestMaintenance)) {
-    return Fail(ErrorCode::kInvalidArgument, "a maintenance takes 1 s to 30 days, not {} s",
-                request.maintenance_seconds());
+    return Fail(ErrorCode::kInvalidArgument,
+                "the maintenance period must be 1 second to 30 days, not {}",
+                DurationInWords(request.maintenance_seconds()));
   }
   v1::Command command;
   v1::SetServerCommand& set = *command.mutable_set_server();
@@ -103,17 +105,17 @@ void ServerAdmin::Record(v1::Command event, std::function<void()> then) {
 
 // The code of the event, and what was done.
 std::pair<const char*, std::string> DescribeChange(const v1::SetServerRequest& request) {
-  if (request.state() == v1::SERVER_DRAINING) return {"SERVER_DRAINING", "drain ordered"};
+  if (request.state() == v1::SERVER_DRAINING) return {"SERVER_DRAINING", "drain requested"};
   if (request.state() != v1::SERVER_MAINTENANCE) return {"SERVER_IN_SERVICE", "put into service"};
-  return {"SERVER_MAINTENANCE",
-          fmt::format("put into maintenance for {} s", request.maintenance_seconds())};
+  return {"SERVER_MAINTENANCE", fmt::format("put into maintenance for {}",
+                                            DurationInWords(request.maintenance_seconds()))};
 }
 
 void ServerAdmin::SetServer(const v1::SetServerRequest& request, const PeerIdentity& peer,
                             Done done) {
   Result<v1::Command> command = MakeSetServer(request);
   if (!command.has_value()) return done(command.error());
-  LOG_INFO("server set server={} state={}", request.server(),
+  LOG_INFO("server state changed server={} state={}", request.server(),
            v1::ServerState_Name(request.state()));
   const auto [code, what] = DescribeChange(request);
   const v1::Command event = MakeEvent(code, request.server(), what, peer);
@@ -172,18 +174,19 @@ void ServerAdmin::RemoveServer(const v1::RemoveServerRequest& request, RemoveDon
     });
   }
   if (parts_.registry->View(*record).presence != ServerView::Presence::kAlive) {
-    return done(Fail(ErrorCode::kBusy, "server {} may still have a lease: ask again in 10 s",
+    return done(Fail(ErrorCode::kBusy, "server {} may still have a lease: try again in 10 seconds",
                      request.server()));
   }
   if (request.give_up_groups() == 0) return ProposeRemoval(request, std::move(done));
-  done(Fail(ErrorCode::kNotEmpty, "server {} is up, nothing has to be given up: drain it",
+  done(Fail(ErrorCode::kNotEmpty, "server {} is up: drain it instead of using --give-up",
             request.server()));
 }
 
 void ServerAdmin::SetSettings(const v1::SetSettingsRequest& request, Done done) {
   if (request.settings().grace_seconds() > kLongestMaintenance) {
-    return done(Status::Error(ErrorCode::kInvalidArgument, "the grace is at most 30 days, not {} s",
-                              request.settings().grace_seconds()));
+    return done(Status::Error(ErrorCode::kInvalidArgument,
+                              "the grace period must be at most 30 days, not {}",
+                              DurationInWords(request.settings().grace_seconds())));
   }
   v1::Command command;
   *command.mutable_set_settings()->mutable_settings() = request.settings();
@@ -212,7 +215,7 @@ void ServerAdmin::StartScrub(const v1::StartScrubRequest& request, ScrubDone don
 
 Status ServerAdmin::SkipGrace(const v1::SkipGraceRequest& request) {
   if (!parts_.state->Serves()) {
-    return Status(ErrorCode::kNotLeader, "only the leader hears the chunkservers");
+    return Status(ErrorCode::kNotLeader, "only the leader has the status of the chunkservers");
   }
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
   if (request.server() != 0 && map->FindServer(ServerId(request.server())) == nullptr) {

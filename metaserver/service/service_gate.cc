@@ -30,15 +30,17 @@ void Serve(const Dispatcher& all, ReplicatedState& state, LeaseTable* leases, Me
            int method, std::shared_ptr<ServerCall> call) {
   const MethodTraits traits = TraitsOf(static_cast<v1::Method>(method));
   if (!traits.Allows(MethodTraits::kLocalUsers) && !IsTrusted(call->peer())) {
-    return call->Fail(Status::Error(ErrorCode::kPermission, "user {} may not command the cluster",
+    return call->Fail(Status::Error(ErrorCode::kPermission,
+                                    "user {} is not permitted to administer the cluster",
                                     call->peer().uid));
   }
   if (traits.served_by == MethodTraits::ServedBy::kLeader) {
     call = MakeLeaderCall(std::move(call), state);
     if (call == nullptr) return;
     if (!state.IsBorn()) {
-      return call->Fail(
-          Status(ErrorCode::kUnavailable, "not founded: this metaserver has no cluster yet"));
+      return call->Fail(Status(ErrorCode::kUnavailable,
+                               "the cluster is not initialized: run 'cairn cluster init', or "
+                               "'cairn meta add' to join an existing one"));
     }
     if (guard != nullptr && traits.Allows(MethodTraits::kClients)) {
       if (const Status serves = guard->CheckServesMounts(); !serves.ok()) return call->Fail(serves);

@@ -15,8 +15,8 @@ Status CheckChunkserverVersions(const MapSnapshot& map, const ServerRegistry& re
   for (const auto& [id, record] : map.servers) {
     const uint32_t supported = registry.Counters(id).max_cluster_version;
     if (supported == 0 || registry.View(record).presence != ServerView::Presence::kAlive) {
-      return Status::Error(ErrorCode::kBusy, "disk {} on {} does not answer; start or remove it",
-                           id, record.host());
+      return Status::Error(ErrorCode::kBusy, "disk {} on {} is unreachable; start or remove it", id,
+                           record.host());
     }
     if (supported < kMaxClusterVersion) {
       return Status::Error(ErrorCode::kNotSupported,
@@ -47,7 +47,8 @@ void ProposeVersion(ReplicatedState& state, Term term, const FinalizeCall& call)
 
 void FinalizeUpgrade(const UpgradeAdminParts& parts, const FinalizeCall& call) {
   if (!parts.state->Serves() || !parts.state->IsBorn()) {
-    return call.Fail(Status(ErrorCode::kNotLeader, "this metaserver does not lead a cluster"));
+    return call.Fail(
+        Status(ErrorCode::kNotLeader, "this metaserver is not the leader of a cluster"));
   }
   const auto map = parts.maps->Get();
   if (!map) return call.Fail(map.error());

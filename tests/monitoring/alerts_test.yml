@@ -18,7 +18,7 @@ tests:
             exp_annotations:
               summary: A chunkserver is down.
               description: >-
-                Start it, or check its log and network. If it is gone for good, see chunkservers.
+                Start it, or check its log and network. See server failures.
                 Manual: operations/chunkservers.md#when-a-server-fails
       - {alertname: CairnChunkserverDown, eval_time: 60s, exp_alerts: []}
   - name: an election and a short repair wake nobody
@@ -40,8 +40,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: cairn, code: META_NOT_ASKED, severity: critical}
             exp_annotations:
-              summary: No leader is scraped, so nothing is known of the chunkservers.
-              description: Check that a majority of the metaservers run, and that this host reaches all of them.
+              summary: No leader is being scraped, so chunkserver status is unknown.
+              description: Check the quorum and connectivity to all metaservers.
   - name: metaservers that were never scraped, or not for a day, fire too, and a foreign job does not
     interval: 10s
     input_series:
@@ -55,8 +55,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: cairn, code: META_NOT_ASKED, severity: critical}
             exp_annotations:
-              summary: No leader is scraped, so nothing is known of the chunkservers.
-              description: Check that a majority of the metaservers run, and that this host reaches all of them.
+              summary: No leader is being scraped, so chunkserver status is unknown.
+              description: Check the quorum and connectivity to all metaservers.
   - name: a slow disk is named with its figure
     interval: 10s
     input_series:
@@ -69,5 +69,5 @@ tests:
             exp_annotations:
               summary: "Disk 5 on node5 is slow (link): it reaches 5% of the speed of its peers."
               description: >-
-                Check the cable and the switch port ('ethtool'), or the disk ('dmesg', 'smartctl'). It is tested again
-                and taken back by itself. Manual: operations/chunkservers.md#slow-disks-and-servers
+                Check the link ('ethtool') or disk ('dmesg', 'smartctl'). It is retested
+                and readmitted automatically. Manual: operations/chunkservers.md#slow-disks-and-servers

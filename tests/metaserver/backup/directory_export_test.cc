@@ -135,7 +135,7 @@ TEST_F(DirectoryExportTest, ADamagedLogIsUsedUpToTheDamageAndSaysSo) {
   ASSERT_THAT(Export(directory_), IsOk());
   EXPECT_TRUE(HasName("sound-name"));
   EXPECT_FALSE(HasName("later-name"));
-  EXPECT_EQ(header_.origin().damage(), "its log once reached entry 5");
+  EXPECT_EQ(header_.origin().damage(), "its log is truncated: it previously reached entry 5");
 }
 
 TEST_F(DirectoryExportTest, AStateWithoutItsLogIsUsedAndSaysSo) {

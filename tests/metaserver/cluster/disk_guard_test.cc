@@ -130,7 +130,7 @@ TEST_F(DiskGuardTest, AnOldImageOfTheOnlyCopyServesNothingAndTheNewerOneMayRetur
   Open(disks_[1]);
   Run(40s);
   EXPECT_EQ(CountActive(1), 0);
-  EXPECT_THAT(Health("DISK_OUTDATED"), HasSubstr("put the newer directory back"));
+  EXPECT_THAT(Health("DISK_OUTDATED"), HasSubstr("restore the newer directory"));
   disks_[1] = newer;
   ASSERT_THAT(Start(disks_[1]), IsOk());
   Run(1s);

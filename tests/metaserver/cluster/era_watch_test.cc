@@ -110,7 +110,7 @@ TEST_F(EraWatchTest, AGroupThatDoesNotServeIsNamedAlthoughTheDisksLackANewerEra)
   AllSay(1, 1);
   RaiseEra();
   Await(Duration::zero());
-  EXPECT_THAT(told_.value().message(), ::testing::HasSubstr("does not serve"));
+  EXPECT_THAT(told_.value().message(), ::testing::HasSubstr("is unavailable"));
 }
 
 TEST_F(EraWatchTest, AWaitEndsWithTheLeadership) {

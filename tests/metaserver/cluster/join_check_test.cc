@@ -15,10 +15,10 @@ TEST_F(JoinCheckTest, ARemovedServerIsToldSo) {
   RequireOk(StatusOfPropose(remove));
   EXPECT_EQ(Restart(4).message(),
             "server 4 was removed from this cluster; give the server a new directory to join as a "
-            "new one. Keep this one as long as 'cairn fsck' lists files that are lost or "
-            "unreadable: it may hold their last bytes");
+            "new server. Keep this one as long as 'cairn fsck' lists lost or "
+            "unreadable files: it may hold their only copy");
   servers_[9].id = 9;
-  EXPECT_THAT(Join(9).message(), HasSubstr("never gave disk disk-9 the server id 9"));
+  EXPECT_THAT(Join(9).message(), HasSubstr("never assigned disk disk-9 the server id 9"));
 }
 
 TEST_F(JoinCheckTest, ADiskOfAnotherClusterIsToldBothWaysOut) {
@@ -31,7 +31,7 @@ TEST_F(JoinCheckTest, ADiskOfAnotherClusterIsToldBothWaysOut) {
 
 TEST_F(JoinCheckTest, ACloneOfADirectoryCannotJoinBesideTheOriginal) {
   servers_[1].boot = "boot-of-the-clone";
-  EXPECT_THAT(Join(1).message(), HasSubstr("its directory exists twice"));
+  EXPECT_THAT(Join(1).message(), HasSubstr("its directory has been duplicated"));
 }
 
 TEST(UnmountedDiskTest, ANewDirectoryIsAMountPointIfItLiesDeeperThanTheDiskThatWasThere) {
@@ -59,7 +59,7 @@ TEST_F(JoinCheckTest, ARestoreTakesNeitherOldProcessesNorNewDisks) {
     request.set_max_cluster_version(kMaxClusterVersion);
     return JoinWith(request);
   };
-  EXPECT_THAT(join(1).message(), HasSubstr("start this chunkserver again"));
+  EXPECT_THAT(join(1).message(), HasSubstr("restart this chunkserver"));
   EXPECT_THAT(join(4), StatusIs(ErrorCode::kUnavailable));
 }
 

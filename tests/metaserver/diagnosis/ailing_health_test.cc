@@ -139,7 +139,7 @@ TEST_F(AilingHealthTest, ASlowDiskIsNamedWithItsFiguresAndPassedByAlsoByTheNextL
   Pass(1s);
   EXPECT_THAT(Named(), ElementsAre("SERVER_SLOW chunkserver 2"));
   EXPECT_EQ(Text(),
-            "on host2: its link carries 1.0 MiB/s, and those of its peers at least 24.0 MiB/s; "
+            "on host2: its link transfers 1.0 MiB/s, while its peers reach at least 24.0 MiB/s; "
             "writes do not wait for it");
   EXPECT_EQ(ActiveGroups(2), 0);
   EXPECT_THAT(resources_->FetchMap({})->slow_disks(), ElementsAre(2));
@@ -157,8 +157,8 @@ TEST_F(AilingHealthTest, HealthSaysThatWritesWaitForASlowDiskThatCannotBeReplace
   MakeSlow(2, v1::SPEED_READS, 100, 4000);
   Pass(1s);
   EXPECT_THAT(Text(), ::testing::StartsWith(fmt::format(
-                          "on host2: its disk does 100 operations a second while it reads, and "
-                          "those of its peers at least 4000; writes still wait for it in {} ",
+                          "on host2: its disk completes 100 reads per second, while "
+                          "its peers reach at least 4000; writes still wait for it in {} ",
                           Groups())));
   EXPECT_THAT(Beat(1)->ailing(), IsEmpty());
 }

@@ -28,7 +28,7 @@ TEST(CertificateHealthTest, AnOlderServerThatReportsNothingIsNotListed) {
 }
 
 TEST(CertificateHealthTest, ALongListEndsWithACount) {
-  EXPECT_EQ(JudgedWithDaysLeft(1, 130).at(100).text(), "30 more like these");
+  EXPECT_EQ(JudgedWithDaysLeft(1, 130).at(100).text(), "30 more not shown");
 }
 
 }  // namespace

@@ -98,8 +98,7 @@ TEST_F(HealthTest, AMemberThatIsMissingWithoutAReplacementIsAShortage) {
   group.mutable_members()->RemoveLast();
   state_.Put(schema::GroupKey(PgId(1)), group);
   EXPECT_THAT(Codes(), UnorderedElementsAre("UNDER_REPLICATED"));
-  EXPECT_EQ(TextOf("UNDER_REPLICATED"),
-            "fewer copies than wanted: it waits for its turn (1 group)");
+  EXPECT_EQ(TextOf("UNDER_REPLICATED"), "redundancy is degraded: queued for repair (1 group)");
 }
 
 TEST_F(HealthTest, AllDownIsLost) {
@@ -176,7 +175,7 @@ TEST_F(HealthTest, GroupsThatWereGivenUpAreLostAndNothingElseIsSaidOfThem) {
   command.mutable_remove_server()->set_give_up_groups(static_cast<uint32_t>(had));
   ASSERT_THAT(StatusOfPropose(std::move(command)), IsOk());
   EXPECT_THAT(Codes(), UnorderedElementsAre("LOST"));
-  EXPECT_THAT(TextOf("LOST"), HasSubstr("given up"));
+  EXPECT_THAT(TextOf("LOST"), HasSubstr("removed with --give-up"));
 }
 
 }  // namespace

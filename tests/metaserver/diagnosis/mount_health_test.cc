@@ -32,7 +32,7 @@ TEST_F(MountHealthTest, ManyTroublesAreCounted) {
   const std::vector<std::string> sentences(250, "no way to server 3");
   const auto items = DiagnoseMounts(*state_.View(), {{session, sentences}});
   ASSERT_EQ(items.size(), 101u);
-  EXPECT_EQ(items.back().text(), "150 more like these");
+  EXPECT_EQ(items.back().text(), "150 more not shown");
 }
 
 TEST_F(MountHealthTest, ALossShowsForAnHourOnceForEachMountAndWithoutItsPaths) {

@@ -65,7 +65,7 @@ TEST_F(SetupHealthTest, TwoMachinesWithOneNameClashButTwoProcessesDoNot) {
   JoinOnHost1(7411, "boot-b");
   EXPECT_THAT(Diagnosis(), ::testing::StartsWith("HOST_CLASH chunkserver 4"));
   JoinOnHost1(7410, "boot-a");
-  EXPECT_THAT(Diagnosis(), ::testing::HasSubstr("host1, as does chunkserver 1"));
+  EXPECT_THAT(Diagnosis(), ::testing::HasSubstr("host1 is also used by chunkserver 1"));
   Kill(1);
   Pass(2s);
   EXPECT_EQ(Diagnosis(), "") << "a replacement may take the name";
@@ -77,9 +77,9 @@ TEST_F(SetupHealthTest, ADrainWithoutATargetIsStuckUntilOneJoins) {
   drain.mutable_set_server()->set_state(v1::SERVER_DRAINING);
   RequireOk(StatusOfPropose(drain));
   EXPECT_EQ(Diagnosis(),
-            fmt::format("DRAIN_STUCK chunkserver 2: {} placement groups have nowhere to go: 3 "
+            fmt::format("DRAIN_STUCK chunkserver 2: {} placement groups have no destination: 3 "
                         "copies need 3 chunkservers, 2 of 3 are in service; add a chunkserver, or "
-                        "undrain it",
+                        "undrain this one",
                         Groups()));
   RequireOk(Join(4));
   EXPECT_EQ(Diagnosis(), "");

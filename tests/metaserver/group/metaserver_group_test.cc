@@ -121,7 +121,7 @@ TEST_F(MetaserverGroupTest, ANewcomerThatDoesNotAnswerIsNamed) {
   });
   finished.WaitForNotification();
   EXPECT_THAT(status, StatusIs(ErrorCode::kNotFound));
-  EXPECT_NE(status.message().find("127.0.0.1:1 does not answer"), std::string::npos)
+  EXPECT_NE(status.message().find("127.0.0.1:1 is unreachable"), std::string::npos)
       << status.ToString();
 }
 

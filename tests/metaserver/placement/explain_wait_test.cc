@@ -23,16 +23,16 @@ TEST_F(ExplainWaitTest, NothingIsToBeSaidOfACopyThatIsOnItsWay) {
   shape.AddSyncing(1, 4);
   EXPECT_EQ(Explain(shape), "");
   shape.Lose(4, 5s);
-  EXPECT_EQ(Explain(shape), "copying starts in 26 s, unless chunkserver 4 returns");
+  EXPECT_EQ(Explain(shape), "copying starts in 26 seconds, unless chunkserver 4 returns");
 }
 
 TEST_F(ExplainWaitTest, AServerThatIsAwayIsWaitedForUntilItsGraceEnds) {
   HandMadeShape shape(4);
   shape.AddGroup(1, {1, 2, 3});
   shape.Lose(3, 29500ms);
-  EXPECT_EQ(Explain(shape), "copying starts in 1 s, unless chunkserver 3 returns");
+  EXPECT_EQ(Explain(shape), "copying starts in 1 second, unless chunkserver 3 returns");
   shape.server(3).silence = 30s;
-  EXPECT_EQ(Explain(shape), "it waits for its turn");
+  EXPECT_EQ(Explain(shape), "queued for repair");
 }
 
 TEST_F(ExplainWaitTest, NoCopyingIsPromisedThatNoServerCouldTake) {
@@ -40,7 +40,7 @@ TEST_F(ExplainWaitTest, NoCopyingIsPromisedThatNoServerCouldTake) {
   shape.AddGroup(1, {1, 2, 3});
   shape.Lose(3, 5s);
   shape.server(4).available_bytes = 10;
-  EXPECT_EQ(Explain(shape), "chunkserver 3 may be back soon, and no other can take its copies");
+  EXPECT_EQ(Explain(shape), "chunkserver 3 may return soon, and no replacement is available");
 }
 
 TEST_F(ExplainWaitTest, AMaintenanceIsWaitedForHoweverLongItTakes) {
@@ -56,7 +56,7 @@ TEST_F(ExplainWaitTest, ALastCopyHasNoGrace) {
   shape.AddGroup(1, {1, 2, 3});
   shape.Lose(2, 5s);
   shape.Lose(3, 5s);
-  EXPECT_EQ(Explain(shape), "it waits for its turn");
+  EXPECT_EQ(Explain(shape), "queued for repair");
 }
 
 TEST_F(ExplainWaitTest, OneCopyByChoiceIsNoLastCopy) {
@@ -64,14 +64,14 @@ TEST_F(ExplainWaitTest, OneCopyByChoiceIsNoLastCopy) {
   shape.AddGroup(1, {1});
   shape.server(1).view.presence = ServerView::Presence::kQuiet;
   shape.server(1).silence = 2s;
-  EXPECT_EQ(Explain(shape), "chunkserver 1 may be back soon, and no other can take its copies");
+  EXPECT_EQ(Explain(shape), "chunkserver 1 may return soon, and no replacement is available");
 }
 
 TEST_F(ExplainWaitTest, WithoutAnyCopyThereIsNothingToCopyFrom) {
   HandMadeShape shape(4);
   shape.AddGroup(1, {1, 2, 3});
   for (const uint32_t server : {1, 2, 3}) shape.Lose(server);
-  EXPECT_EQ(Explain(shape), "no copy is up");
+  EXPECT_EQ(Explain(shape), "no replica is online");
 }
 
 TEST_F(ExplainWaitTest, TooFewServersAreCounted) {
@@ -90,7 +90,7 @@ TEST_F(ExplainWaitTest, FullServersAreCounted) {
   shape.server(5).available_bytes = 10;
   EXPECT_EQ(Explain(shape), "the 2 chunkservers without a copy are too full");
   shape.server(5).available_bytes = 900;
-  EXPECT_EQ(Explain(shape), "it waits for its turn");
+  EXPECT_EQ(Explain(shape), "queued for repair");
 }
 
 TEST_F(ExplainWaitTest, CopiesAreCountedAsTheyMayServeAndAsTheyStay) {

@@ -126,8 +126,8 @@ TEST_F(RepairStateTest, AWholeIncidentIsToldFromTheLossToTheLastCopy) {
   EXPECT_EQ(note->events(0).code(), "REPAIRED");
   EXPECT_EQ(note->events(0).subject(), "the copies that chunkserver 3 held");
   EXPECT_EQ(note->events(0).text(),
-            "all copies are back: 2 placement groups, 200.0 MiB compared, 160.0 MiB copied "
-            "in 22 s");
+            "redundancy restored: 2 placement groups, 200.0 MiB compared, 160.0 MiB copied "
+            "in 22 seconds");
   EXPECT_EQ(record_.copied_bytes(), 160 * kMebi);
   EXPECT_FALSE(Look(10s).has_value());
 }
@@ -147,7 +147,7 @@ TEST_F(RepairStateTest, WhatWasCopiedIsNotKnownIfAnOlderPrimaryTookPart) {
   Look();
   tally_.Note(PgId(1), Epoch(3), std::nullopt);
   tally_.Note(PgId(2), Epoch(3), kMebi);
-  EXPECT_THAT(Finish(), ::testing::HasSubstr("compared, and copied where it differed, in"));
+  EXPECT_THAT(Finish(), ::testing::HasSubstr("compared, differences copied in"));
   EXPECT_FALSE(record_.has_copied_bytes());
 }
 
@@ -155,7 +155,7 @@ TEST_F(RepairStateTest, WhatWasCopiedIsNotKnownToTheNextLeader) {
   shape_.Lose(3);
   Look();
   ChangeLeader();
-  EXPECT_THAT(Finish(), ::testing::HasSubstr("compared, and copied where it differed, in"));
+  EXPECT_THAT(Finish(), ::testing::HasSubstr("compared, differences copied in"));
 }
 
 TEST_F(RepairStateTest, ASecondLossInTheMiddleGrowsTheTotal) {
@@ -315,7 +315,7 @@ TEST_F(RepairStateTest, ListsGroupsWithFewestCopiesFirstAndWhatEachWaitsFor) {
   EXPECT_EQ(repairs[3].group(), 5u);
   EXPECT_EQ(repairs[3].active(), 2u);
   EXPECT_EQ(repairs[3].member(), 0u);
-  EXPECT_EQ(repairs[3].waits(), "copying starts in 26 s, unless chunkserver 3 returns");
+  EXPECT_EQ(repairs[3].waits(), "copying starts in 26 seconds, unless chunkserver 3 returns");
   EXPECT_EQ(ListRepairs(shape_.Shape(), MovePolicy(), 2).size(), 2u);
 }
 

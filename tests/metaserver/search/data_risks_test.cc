@@ -134,7 +134,7 @@ TEST_F(DataRisksTest, TheAdviceOnAFailedDiskIsToReadmitItAndThenWhatWouldBeLost)
   FailDisk(2);
   EXPECT_THAT(TextAbout("chunkserver 1"), HasSubstr("may lose 64 placement groups"));
   EXPECT_THAT(TextAbout("chunkserver 2"),
-              HasSubstr("would lose 64 placement groups (size not known): 'cairn disk remove 2 "
+              HasSubstr("would lose 64 placement groups (size unknown): 'cairn disk remove 2 "
                         "--dry-run' lists the files"));
 }
 

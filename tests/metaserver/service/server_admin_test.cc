@@ -245,7 +245,7 @@ TEST_F(ServerAdminTest, RepairIsToldWithWhatEachGroupWaitsFor) {
   EXPECT_EQ(repair->repair().total_bytes(), 5u);
   ASSERT_EQ(repair->groups_size(), Groups());
   EXPECT_EQ(repair->groups(0).active(), 2u);
-  EXPECT_THAT(repair->groups(0).waits(), ::testing::StartsWith("chunkserver 2 may be back"));
+  EXPECT_THAT(repair->groups(0).waits(), ::testing::StartsWith("chunkserver 2 may return"));
 }
 
 // Chunkservers speak to the leader alone.

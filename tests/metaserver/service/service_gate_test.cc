@@ -43,7 +43,7 @@ TEST_F(ServiceGateTest, AnUnbornServerAnswersAdminOnly) {
   EXPECT_THAT(Try(v1::ADMIN_GET_STATUS), IsOk());
   EXPECT_THAT(Try(v1::CLUSTER_JOIN), StatusIs(ErrorCode::kUnavailable));
   EXPECT_THAT(Try(v1::METADATA_LOOKUP), StatusIs(ErrorCode::kUnavailable));
-  EXPECT_THAT(Try(v1::METADATA_LOOKUP).message(), ::testing::HasSubstr("not founded"));
+  EXPECT_THAT(Try(v1::METADATA_LOOKUP).message(), ::testing::HasSubstr("not initialized"));
 }
 
 TEST_F(ServiceGateTest, ABornServerAnswersEverythingItHandles) {
