@@ -52,11 +52,10 @@ TEST_F(VerbProgressTest, ScrubShowsItsShareAndKeepsItWhileNoLeaderAnswers) {
     scrub.set_done_bytes(420);
   };
   err_.When(R"("scrubbing","unit":"bytes","done":"420","total":"1000")", [&] { group_.Lead(0); });
-  err_.When(R"("no leader is reachable","unit":"bytes","done":"420")",
-            [&] { group_.Lead(kLeader); });
-  EndWhenShown("no leader is reachable");
+  err_.When(R"("no leader answers","unit":"bytes","done":"420")", [&] { group_.Lead(kLeader); });
+  EndWhenShown("no leader answers");
   EXPECT_EQ(Ask({"scrub", "start", "--wait", "--json"}), 0) << err_.str();
-  EXPECT_THAT(err_.str(), HasSubstr(R"("no leader is reachable","unit":"bytes","done":"420")"));
+  EXPECT_THAT(err_.str(), HasSubstr(R"("no leader answers","unit":"bytes","done":"420")"));
 }
 
 TEST_F(VerbProgressTest, AddingAMetaserverShowsHowFarItHasCaughtUp) {
