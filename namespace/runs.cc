@@ -26,9 +26,10 @@ uint64_t CountChunks(const ChunkRuns& runs) {
 }
 
 Status CheckRun(const v1::ChunkRun& run) {
-  if (run.count() == 0) return Status(ErrorCode::kInvalidArgument, "a run of no chunks");
+  if (run.count() == 0) return Status(ErrorCode::kInvalidArgument, "the chunk range is empty");
   if (EndOfRun(run) <= kMaxChunks) return OkStatus();
-  return Status::Error(ErrorCode::kFileTooBig, "a run of {} chunks from {}", run.count(),
+  return Status::Error(ErrorCode::kFileTooBig,
+                       "{} chunks starting at chunk {} exceed the maximum file size", run.count(),
                        run.first());
 }
 

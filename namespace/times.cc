@@ -6,7 +6,7 @@ namespace cairn {
 
 Status CheckTime(const v1::Time& time) {
   if (time.nanoseconds() < 1'000'000'000) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "a time with {} nanoseconds",
+  return Status::Error(ErrorCode::kInvalidArgument, "invalid timestamp: {} nanoseconds",
                        time.nanoseconds());
 }
 

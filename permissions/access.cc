@@ -58,7 +58,8 @@ bool IsOwner(const v1::Attributes& attributes, const v1::Caller& caller) {
 
 Status CheckAccess(const v1::Attributes& attributes, const v1::Caller& caller, uint32_t mask) {
   if (Allows(attributes, caller, mask)) return OkStatus();
-  return Status::Error(ErrorCode::kAccessDenied, "inode {} mode {:o} uid {}", attributes.inode(),
+  return Status::Error(ErrorCode::kAccessDenied,
+                       "inode {} (mode {:o}) denies this access to user {}", attributes.inode(),
                        attributes.mode(), caller.uid());
 }
 
@@ -78,7 +79,8 @@ Status CheckSticky(const v1::Attributes& directory, const v1::Attributes& victim
                    const v1::Caller& caller) {
   if ((directory.mode() & S_ISVTX) == 0) return OkStatus();
   if (IsOwner(victim, caller) || IsOwner(directory, caller)) return OkStatus();
-  return Status::Error(ErrorCode::kPermission, "directory {} is sticky", directory.inode());
+  return Status::Error(ErrorCode::kPermission, "directory {} has the sticky bit set",
+                       directory.inode());
 }
 
 Status CheckLinkSource(const v1::Attributes& attributes, const v1::Caller& caller) {
@@ -88,7 +90,8 @@ Status CheckLinkSource(const v1::Attributes& attributes, const v1::Caller& calle
       (S_ISREG(mode) && !lends_rights && Allows(attributes, caller, kMayRead | kMayWrite))) {
     return OkStatus();
   }
-  return Status::Error(ErrorCode::kPermission, "link to inode {} of another user",
+  return Status::Error(ErrorCode::kPermission,
+                       "cannot create a hard link to inode {}, which another user owns",
                        attributes.inode());
 }
 

@@ -44,7 +44,7 @@ Status CheckOrder(const Acl& acl) {
                     count(AclEntry::kOther) == 1 && count(AclEntry::kMask) <= 1;
   const bool names = count(AclEntry::kUser) + count(AclEntry::kGroup) > 0;
   if (sorted && once && (!names || count(AclEntry::kMask) == 1)) return OkStatus();
-  return Status(ErrorCode::kInvalidArgument, "an ACL out of order, or with an entry missing");
+  return Status(ErrorCode::kInvalidArgument, "invalid ACL: entries are missing or out of order");
 }
 
 Result<AclEntry> ParseEntry(std::string_view bytes) {
@@ -63,7 +63,8 @@ Result<AclEntry> ParseEntry(std::string_view bytes) {
     default:
       break;
   }
-  return Fail(ErrorCode::kInvalidArgument, "an ACL entry of tag {:#x}, rights {:#x}", tag, rights);
+  return Fail(ErrorCode::kInvalidArgument, "invalid ACL entry: tag {:#x}, permissions {:#x}", tag,
+              rights);
 }
 
 // Of an ACL that was checked when it was stored.
@@ -113,13 +114,13 @@ void KeepAcl(const Acl& acl, v1::Attributes& attributes) {
 Result<Acl> ParseAcl(std::string_view bytes) {
   if (bytes.empty()) return Acl();
   if (bytes.size() > kMaxAclBytes) {
-    return Fail(ErrorCode::kTooLarge, "an ACL of {} bytes", bytes.size());
+    return Fail(ErrorCode::kTooLarge, "invalid ACL size: {} bytes", bytes.size());
   }
   if (bytes.size() < kHeaderBytes || (bytes.size() - kHeaderBytes) % kEntryBytes != 0) {
-    return Fail(ErrorCode::kInvalidArgument, "an ACL of {} bytes", bytes.size());
+    return Fail(ErrorCode::kInvalidArgument, "invalid ACL size: {} bytes", bytes.size());
   }
   if (const uint32_t version = NumberAt(bytes, 0, kHeaderBytes); version != kVersion) {
-    return Fail(ErrorCode::kNotSupported, "an ACL of version {}", version);
+    return Fail(ErrorCode::kNotSupported, "unsupported ACL version {}", version);
   }
   Acl acl;
   for (size_t at = kHeaderBytes; at < bytes.size(); at += kEntryBytes) {

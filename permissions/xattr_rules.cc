@@ -16,10 +16,13 @@ constexpr std::string_view kSystem = "system.";
 
 Status CheckNamespace(std::string_view name) {
   for (std::string_view prefix : {kUser, kTrusted, kSecurity}) {
-    if (name == prefix) return Status::Error(ErrorCode::kInvalidArgument, "'{}' is no name", name);
+    if (name == prefix) {
+      return Status::Error(ErrorCode::kInvalidArgument, "invalid extended attribute name '{}'",
+                           name);
+    }
     if (name.starts_with(prefix) && name.find('\0') == name.npos) return OkStatus();
   }
-  return Status(ErrorCode::kNotSupported, "no such namespace of extended attributes");
+  return Status(ErrorCode::kNotSupported, "unsupported extended attribute namespace");
 }
 
 Status Refusal(const v1::Attributes& attributes, std::string_view name) {
@@ -30,7 +33,8 @@ Status Refusal(const v1::Attributes& attributes, std::string_view name) {
 Status CheckUser(const v1::Attributes& attributes, const v1::Caller& caller, std::string_view name,
                  bool write) {
   if (!S_ISREG(attributes.mode()) && !S_ISDIR(attributes.mode())) {
-    return write ? Refusal(attributes, name) : Status(ErrorCode::kNoData, "not of this type");
+    return write ? Refusal(attributes, name)
+                 : Status(ErrorCode::kNoData, "this file type does not support the attribute");
   }
   const bool sticky = S_ISDIR(attributes.mode()) && (attributes.mode() & S_ISVTX) != 0;
   return write && sticky && !IsOwner(attributes, caller) ? Refusal(attributes, name) : OkStatus();
@@ -39,13 +43,14 @@ Status CheckUser(const v1::Attributes& attributes, const v1::Caller& caller, std
 Status CheckTrusted(const v1::Attributes& attributes, const v1::Caller& caller,
                     std::string_view name, bool write) {
   if (IsRoot(caller)) return OkStatus();
-  return write ? Refusal(attributes, name) : Status(ErrorCode::kNoData, "only root sees it");
+  return write ? Refusal(attributes, name)
+               : Status(ErrorCode::kNoData, "only root can read the attribute");
 }
 
 Status CheckAcl(const v1::Attributes& attributes, const v1::Caller& caller, std::string_view name,
                 bool write) {
   if (S_ISLNK(attributes.mode())) {
-    return Status(ErrorCode::kNotSupported, "a symbolic link has no ACL");
+    return Status(ErrorCode::kNotSupported, "a symbolic link cannot have an ACL");
   }
   if (!write || IsOwner(attributes, caller)) return OkStatus();
   return Refusal(attributes, name);
@@ -62,7 +67,8 @@ Status CheckXattr(const v1::Attributes& attributes, const v1::Caller& caller, st
                   XattrUse use) {
   const bool write = use == XattrUse::kWrite;
   if (name.empty() || name.size() > kMaxXattrNameBytes) {
-    return Status::Error(ErrorCode::kRange, "a name of {} bytes", name.size());
+    return Status::Error(ErrorCode::kRange, "invalid extended attribute name length: {} bytes",
+                         name.size());
   }
   if (IsAclName(name)) return CheckAcl(attributes, caller, name, write);
   if (name.starts_with(kTrusted)) {

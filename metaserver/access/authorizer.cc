@@ -25,7 +25,7 @@ Status SessionOfOtherExport(SessionId session) {
 
 // After a change of leader a session first says what it has open.
 Status OpenFilesNotKnown(SessionId session) {
-  return Status::Error(ErrorCode::kUnavailable, "session {} has not said what it has open",
+  return Status::Error(ErrorCode::kUnavailable, "session {} has not reported its open files yet",
                        session);
 }
 
@@ -84,7 +84,7 @@ Status Authorizer::BindSession(const PeerIdentity& peer, const Principal& princi
   if (!directory) {
     return Status::Error(
         ErrorCode::kNotFound,
-        "{}, the export of \"{}\", was removed; make it again and run 'cairn export set'",
+        "directory {} of export \"{}\" was removed; recreate it and run 'cairn export set'",
         rule->path(), rule->name());
   }
   open.set_export_serial(rule->serial());
@@ -158,7 +158,7 @@ Status Authorizer::CheckScopeOfUser(const Principal& user, const RequestScope& s
     if (record->attributes().links() == 0) {
       return Status::Error(ErrorCode::kStaleHandle, "inode {} was removed", inode);
     }
-    return Status::Error(ErrorCode::kAccessDenied, "user {} cannot get to inode {}",
+    return Status::Error(ErrorCode::kAccessDenied, "user {} has no permission to reach inode {}",
                          user.user().uid(), inode);
   }
   return OkStatus();
@@ -201,8 +201,8 @@ Status Authorizer::CheckScopeOfExport(const Principal& client, const RequestScop
   }
   const uint32_t rights = scope.vouched_rights;
   if (rights == 0 || SomeCallerMay(rule, record.attributes(), rights)) return OkStatus();
-  return Status::Error(ErrorCode::kAccessDenied, "inode {} is closed to the users of \"{}\"", inode,
-                       rule.name());
+  return Status::Error(ErrorCode::kAccessDenied,
+                       "inode {} is not accessible to users of export \"{}\"", inode, rule.name());
 }
 
 Status Authorizer::CheckInside(const ReadView& view, const v1::Export& rule, SessionId session,
@@ -215,7 +215,7 @@ Status Authorizer::CheckInside(const ReadView& view, const v1::Export& rule, Ses
     return Status::Error(ErrorCode::kStaleHandle, "inode {} must be looked up again", id);
   }
   return Status::Error(ErrorCode::kAccessDenied,
-                       "inode {} cannot be reached in {}, the export of \"{}\"", id, rule.path(),
+                       "inode {} is not reachable from {}, the export of \"{}\"", id, rule.path(),
                        rule.name());
 }
 
@@ -279,8 +279,9 @@ Status Authorizer::CheckLends(const Principal& principal, InodeId inode, uint32_
   ASSIGN_OR_RETURN(const bool lends, LendsRights(*state_.View(), inode, principal.user()));
   if (!lends) return OkStatus();
   return Status::Error(ErrorCode::kPermission,
-                       "inode {} lends rights, and user {} may not vouch for their end", inode,
-                       principal.user().uid());
+                       "inode {} has set-ID bits or capabilities, and a mount of user {} is not "
+                       "trusted to clear them",
+                       inode, principal.user().uid());
 }
 
 // ---- What only one kind of request has ----
@@ -317,7 +318,7 @@ Status Authorizer::Restrict(const Principal& principal, v1::CommitChangesRequest
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*state_.View()));
   const bool is_read_only = principal.confinement().export_rule().read_only();
   if (state.cluster_version() >= kWideDelegationsClusterVersion && !is_read_only) return OkStatus();
-  return Status(ErrorCode::kPermission, "this mount gets no delegation");
+  return Status(ErrorCode::kPermission, "this mount is not eligible for delegations");
 }
 
 Status Authorizer::Restrict(const Principal& principal, v1::CommitWriteRequest& request) const {

@@ -22,11 +22,11 @@ Status Principal::Adopt(v1::Caller& caller) const {
   SquashCaller(confinement_.export_rule(), caller);
   if (!is_local_user() || SpeaksFor(confinement_, caller)) return OkStatus();
   if (user().uid() != caller.uid()) {
-    return Status::Error(ErrorCode::kPermission, "user {} may not speak for user {}", user().uid(),
+    return Status::Error(ErrorCode::kPermission, "user {} may not act as user {}", user().uid(),
                          caller.uid());
   }
-  return Status::Error(ErrorCode::kPermission, "user {} is not in the groups it names",
-                       user().uid());
+  return Status::Error(ErrorCode::kPermission,
+                       "user {} is not a member of the groups in the request", user().uid());
 }
 
 bool Principal::May(const v1::Attributes& attributes, uint32_t mask) const {

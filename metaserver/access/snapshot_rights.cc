@@ -17,12 +17,12 @@ Result<std::string> FindBypassedQuota(const ReadView& view, const v1::Attributes
                                       const v1::Caller& caller) {
   const InodeId id(directory.inode());
   ASSIGN_OR_RETURN(const std::vector<QuotaAbove> above, FindQuotasAbove(view, id));
-  std::string found = above.empty() ? "" : "the directory or one above it";
+  std::string found = above.empty() ? "" : "the directory or one of its parents";
   const auto look = [&](std::string_view key, std::string_view) {
     const QuotaId quota{schema::KeyNumber(key.substr(1))};
     const auto owner = static_cast<uint32_t>(quota.id());
     if (quota.kind() == QuotaId::Kind::kDirectory) {
-      if (LiesInTree(view, InodeId(quota.id()), id).value_or(true)) found = "a directory below it";
+      if (LiesInTree(view, InodeId(quota.id()), id).value_or(true)) found = "a subdirectory";
     } else if (quota == QuotaId::DefaultOf(QuotaId::Kind::kUser)) {
       if (caller.uid() != 0) found = QuotaName(QuotaId::OfUser(caller.uid()));
     } else if (quota.is_default()) {
@@ -47,13 +47,13 @@ Status CheckMayTakeSnapshot(const ReadView& view, InodeId directory, const v1::C
   ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadDirectory(view, directory));
   if (IsRoot(caller) && !is_of_export) return OkStatus();
   if (!IsOwner(record.attributes(), caller)) {
-    return {ErrorCode::kPermission, "only root and the owner of a directory take snapshots of it"};
+    return {ErrorCode::kPermission, "only root or the owner of a directory can snapshot it"};
   }
   ASSIGN_OR_RETURN(const std::string limited, FindBypassedQuota(view, record.attributes(), caller));
   if (limited.empty()) return OkStatus();
   return Status::Error(ErrorCode::kPermission,
-                       "{} has a quota, for which snapshots do not count, so only root "
-                       "takes them, and not through an export",
+                       "{} has a quota; snapshots are not charged to quotas, so only root can "
+                       "create them, and not through an export",
                        limited);
 }
 
@@ -80,7 +80,7 @@ Status CheckUseOfSnapshot(const ReadView& view, const RequestScope& scope) {
     const bool links_out =
         !scope.directories.empty() && std::ranges::none_of(scope.directories, IsInSnapshot);
     if (!links_out) return SnapshotIsReadOnly();
-    return {ErrorCode::kCrossDevice, "a file in a snapshot can get no further name"};
+    return {ErrorCode::kCrossDevice, "cannot create a hard link to a file in a snapshot"};
   }
   // A view shows every row that is old enough, but only from those of the tree does a path lead up.
   const InodeId inode =
@@ -89,7 +89,7 @@ Status CheckUseOfSnapshot(const ReadView& view, const RequestScope& scope) {
   if (!record) return OkStatus();  // The handler says that it is gone.
   ASSIGN_OR_RETURN(const bool is_inside, Reach(view, v1::Caller()).Contains(*record));
   if (is_inside) return OkStatus();
-  return Status::Error(ErrorCode::kStaleHandle, "inode {} is in no snapshot", inode);
+  return Status::Error(ErrorCode::kStaleHandle, "inode {} is not in a snapshot", inode);
 }
 
 }  // namespace cairn

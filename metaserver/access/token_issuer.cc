@@ -91,7 +91,7 @@ void TokenIssuer::RotateIfDue() {
   std::string secret(kTokenKeyBytes, '\0');
   if (RAND_bytes(reinterpret_cast<unsigned char*>(secret.data()),
                  static_cast<int>(secret.size())) != 1) {
-    return LOG_ERROR("no random bytes for a token key");
+    return LOG_ERROR("cannot generate random bytes for a token key");
   }
   if (rotating_.exchange(true)) return;
   v1::Command command;
@@ -99,7 +99,7 @@ void TokenIssuer::RotateIfDue() {
   command.mutable_rotate_token_key()->set_secret(std::move(secret));
   state_.Propose(std::move(command), [this, id = last + 1](const Result<v1::Outcome>& outcome) {
     rotating_ = false;
-    if (outcome && outcome->code() == 0) LOG_INFO("token key made key={}", id);
+    if (outcome && outcome->code() == 0) LOG_INFO("token key created key={}", id);
   });
 }
 

@@ -23,7 +23,8 @@ Status NotKeptYet(const v1::StateRecord& state, std::string_view what, uint64_t 
                          what, kBooksClusterVersion);
   }
   const uint64_t rows = std::max<uint64_t>(passes * state.inode_count(), 1);
-  return Status::Error(ErrorCode::kNotSupported, "{} a count of all files, which is {} % done",
+  return Status::Error(ErrorCode::kNotSupported,
+                       "{} the initial scan, which is {} % done; try again when it has finished",
                        what, std::min<uint64_t>(100 * state.books().counted_rows() / rows, 99));
 }
 
@@ -79,7 +80,7 @@ Status Bookkeeper::Finish(const v1::Time& time) {
 
 Status CheckHasSums(const v1::StateRecord& state) {
   if (state.has_books() && state.books().next_key().empty()) return OkStatus();
-  return NotKeptYet(state, "the sums need", /*passes=*/2);
+  return NotKeptYet(state, "usage totals need", /*passes=*/2);
 }
 
 Status CheckHasFeed(const v1::StateRecord& state) {

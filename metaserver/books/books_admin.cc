@@ -89,8 +89,9 @@ Result<v1::FeedStatus> BooksAdmin::DescribeFeed() const {
 void BooksAdmin::SetFeed(const SetFeedCall& call) {
   const uint64_t limit = call.request().limit_bytes();
   if (limit != 0 && (limit < kLeastFeedBytes || limit > kMostFeedBytes)) {
-    return call.Fail(Status::Error(ErrorCode::kInvalidArgument,
-                                   "the feed keeps from 1 MiB to 64 GiB, not {} bytes", limit));
+    return call.Fail(Status::Error(
+        ErrorCode::kInvalidArgument,
+        "invalid change feed size of {} bytes: must be between 1 MiB and 64 GiB", limit));
   }
   if (const auto feed = DescribeFeed(); !feed) return call.Fail(feed.error());
   v1::KeepBooksCommand keep;

@@ -17,8 +17,8 @@ constexpr size_t kMostParkedOfUser = 4096;  // Root has no limit of its own.
 
 Status NotReached(uint64_t after, uint64_t newest) {
   return Status::Error(ErrorCode::kInvalidArgument,
-                       "revision {} lies in the future: the newest of this cluster is {}", after,
-                       newest);
+                       "revision {} is in the future: the latest revision of this cluster is {}",
+                       after, newest);
 }
 
 Status Stopping() {
@@ -89,7 +89,7 @@ void ChangeFeed::Park(const ReaderPtr& reader) {
     const size_t own = of_user;
     if (own == 0) parked_by_user_.erase(user);
     return reader->done(Fail(ErrorCode::kBusy,
-                             "too many watchers wait at this metaserver: {}, and {} of user {}",
+                             "too many watchers on this metaserver: {} in total, {} of user {}",
                              parked_count_.load(), own, user));
   }
   ++of_user;
@@ -186,8 +186,8 @@ void ChangeFeed::OnLeaderAnswer(const std::vector<ReaderPtr>& readers,
     } else if (newest && is_ahead && response.through() > *newest) {
       reader->done(Fail(NotReached(response.through(), *newest)));
     } else if (reader->give_up.Passed()) {
-      reader->done(Fail(ErrorCode::kUnavailable, "this metaserver is not level with a leader: {}",
-                        newest ? "one of them is far behind" : newest.error().ToString()));
+      reader->done(Fail(ErrorCode::kUnavailable, "this metaserver is not in sync with a leader: {}",
+                        newest ? "the replication lag is too high" : newest.error().ToString()));
     } else {
       RunAfter(newest ? kPauseWhileBehind : kPauseAfterSilence, [this, reader] { Serve(reader); });
     }

@@ -34,8 +34,7 @@ Status CheckIsKept(const v1::Books& books, uint64_t after) {
   if (after >= books.feed_floor()) return OkStatus();
   return Status::Error(
       ErrorCode::kRange,
-      "too late: the changes up to revision {} are no longer kept, and this reader "
-      "has seen only those up to {}",
+      "changes up to revision {} are no longer kept, and this reader is only at revision {}",
       books.feed_floor(), after);
 }
 
@@ -57,7 +56,7 @@ Status ScanFeed(const ReadView& view, const v1::Books& books, uint64_t after, co
   };
   RETURN_IF_ERROR(view.Scan(schema::kFeedPrefix, schema::FeedKey(after + 1), take));
   if (!wants_more) return OkStatus();
-  return Status::Error(ErrorCode::kCorruption, "the change feed is damaged after revision {}",
+  return Status::Error(ErrorCode::kCorruption, "the change feed is corrupt after revision {}",
                        after);
 }
 
@@ -297,12 +296,14 @@ Result<v1::ReadChangesResponse> ReadFeed(const ReadView& view,
                                          const v1::ReadChangesRequest& request,
                                          const FeedScope& scope) {
   if (request.only_size() > kMostKindsAsked) {
-    return Fail(ErrorCode::kInvalidArgument, "{} kinds of changes", request.only_size());
+    return Fail(ErrorCode::kInvalidArgument, "too many change types in the filter: {}",
+                request.only_size());
   }
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   RETURN_IF_ERROR(CheckHasFeed(state));
   if (!request.cluster_id().empty() && request.cluster_id() != state.cluster_id()) {
-    return Fail(ErrorCode::kWrongCluster, "the revision is of cluster {}, and this is cluster {}",
+    return Fail(ErrorCode::kWrongCluster,
+                "the revision belongs to cluster {}, but this is cluster {}",
                 Printable(request.cluster_id(), 64), state.cluster_id());
   }
   const Result<v1::InodeRecord> directory = LoadDirectory(view, InodeId(request.inode()));

@@ -38,7 +38,9 @@ class SumCheck {
     };
     RETURN_IF_ERROR(
         ScanRows<v1::InodeRecord>(view_, schema::kInodePrefix, schema::kInodePrefix, add));
-    if (!is_wanted) return Status(ErrorCode::kCancelled, "the check of the sums was given up");
+    if (!is_wanted) {
+      return Status(ErrorCode::kCancelled, "verification of the usage totals was cancelled");
+    }
     counted_.AddUpwards([this](InodeId directory) { return ParentOf(directory); });
     return OkStatus();
   }
@@ -91,8 +93,8 @@ class SumCheck {
   template <typename Name>
   void Compare(const Amount& stored, const Amount& counted, const Name& name) {
     if (stored == counted || ++wrong_.count > kMostExamples) return;
-    wrong_.examples.push_back(fmt::format("{} is said to have {}, and has {}", name(),
-                                          AmountText(stored), AmountText(counted)));
+    wrong_.examples.push_back(
+        fmt::format("{}: recorded {}; actual {}", name(), AmountText(stored), AmountText(counted)));
   }
 
   const ReadView& view_;

@@ -101,8 +101,9 @@ Status CheckNoBarrierInside(const ReadView& view, const v1::TransactRequest& req
     return top.attributes().links() > 2 ? UnknownMountsError(top.name()) : OkStatus();
   const InodeId id(top.attributes().inode());
   for (const uint64_t barrier : request.barriers()) {
-    if (barrier != id.value && LiesInTree(view, InodeId(barrier), id).value_or(true))
-      return {ErrorCode::kCrossDevice, "another mount lies below the directory"};
+    if (barrier != id.value && LiesInTree(view, InodeId(barrier), id).value_or(true)) {
+      return {ErrorCode::kCrossDevice, "the directory contains another mount point"};
+    }
   }
   return OkStatus();
 }
@@ -115,8 +116,10 @@ Result<bool> CheckFreezes(const ReadView& view, const v1::TransactRequest& reque
     const auto top = LoadAtPath(view, request, freezes ? step.path() : step.source());
     if (!top || top->attributes().frozen_top() != 0) continue;
     const bool is_own = IsOwner(top->attributes(), request.caller());
-    if (!is_own && !freezes)
-      return Fail(ErrorCode::kPermission, "a transaction that freezes may move only own files");
+    if (!is_own && !freezes) {
+      return Fail(ErrorCode::kPermission,
+                  "a transaction that freezes a tree can move only files that the caller owns");
+    }
     if (!is_own || !IsDirectory(*top)) continue;
     RETURN_IF_ERROR(CheckNoBarrierInside(view, request, *top));
     if (IsRoot(request.caller())) continue;

@@ -6,6 +6,7 @@
 
 #include "common/cluster_version.h"
 #include "common/printable.h"
+#include "common/units.h"
 #include "metaserver/frozen/freeze_check.h"
 #include "metaserver/frozen/frozen_trees.h"
 #include "metaserver/transactions/coordination_bug.h"
@@ -81,9 +82,9 @@ Status CheckTreeIsAtRest(TransactionRun& run, InodeId top) {
   }
   if (!delegated.empty()) return {ErrorCode::kBusy, "a mount keeps changing the tree"};
   if (written.empty() || CoordinationBugIs(CoordinationBug::kFreezesWriters)) return OkStatus();
-  return Status::Error(ErrorCode::kTextBusy, "the file {} in it is being written{}",
+  return Status::Error(ErrorCode::kTextBusy, "the file {} in the tree is being written{}",
                        Printable(written.front().name()),
-                       written.size() > 1 ? ", and so are others" : "");
+                       written.size() > 1 ? " (among others)" : "");
 }
 
 Result<v1::FreezeRecord> LoadOwnFreeze(TransactionRun& run, const v1::InodeRecord& top) {
@@ -92,10 +93,13 @@ Result<v1::FreezeRecord> LoadOwnFreeze(TransactionRun& run, const v1::InodeRecor
   if (!freeze) {
     const bool is_inside = !CheckNotFrozen(run.txn(), top).ok();
     return Fail(ErrorCode::kInvalidArgument, "{}",
-                is_inside ? "it is a directory above it that is frozen" : "it is not frozen");
+                is_inside
+                    ? "the directory is part of a frozen tree: thaw the top of that tree instead"
+                    : "the directory is not frozen");
   }
   if (IsRoot(run.caller()) || run.caller().uid() == freeze->uid()) return *std::move(freeze);
-  return Fail(ErrorCode::kPermission, "user {} has frozen it", freeze->uid());
+  return Fail(ErrorCode::kPermission, "the directory was frozen by user {}: ask that user or root",
+              freeze->uid());
 }
 
 // Mounts may still have promises of the earlier notice, so that can only grow.
@@ -103,8 +107,9 @@ Status FreezeAgain(TransactionRun& run, const v1::Step& step, const v1::InodeRec
   ASSIGN_OR_RETURN(v1::FreezeRecord freeze, LoadOwnFreeze(run, top));
   if (step.seconds() < freeze.notice_seconds()) {
     return Status::Error(ErrorCode::kInvalidArgument,
-                         "it is frozen with a notice of {} s, which only a thaw can shorten",
-                         freeze.notice_seconds());
+                         "the directory is already frozen with a thaw delay of {}: thaw it before "
+                         "setting a shorter delay",
+                         DurationInWords(freeze.notice_seconds()));
   }
   const InodeId id(top.attributes().inode());
   EraseTimer(v1::TIMER_THAW, freeze.thaw_id(), id, run.txn());
@@ -136,7 +141,7 @@ Status RunFreeze(TransactionRun& run, const v1::Step& step, v1::StepResult& resu
   result.set_inode(id.value);
   if (top.attributes().frozen_top() != 0) return FreezeAgain(run, step, top);
   if (!IsOwner(top.attributes(), run.caller())) {
-    return {ErrorCode::kPermission, "only the owner of the directory may do that"};
+    return {ErrorCode::kPermission, "only the owner of the directory can freeze it"};
   }
   RETURN_IF_ERROR(CheckNotFrozen(run.txn(), top));
   if (!IsRoot(run.caller()) && run.txn().state().cluster_version() >= kSharedHostsClusterVersion)

@@ -17,7 +17,7 @@ Result<uint64_t> ConfirmOwnIndex(ReplicatedState& state) {
   const Term term = state.ServingTerm();
   ASSIGN_OR_RETURN(const v1::StateRecord record, LoadState(*state.View()));
   if (term != Term() && state.LeaseHolds(term)) return record.applied_index();
-  return Fail(ErrorCode::kNotLeader, "this metaserver may not lead");
+  return Fail(ErrorCode::kNotLeader, "this metaserver cannot confirm that it is the leader");
 }
 
 std::optional<BootTime> Freshness::ConfirmedAt() {

@@ -14,7 +14,7 @@ namespace cairn {
 namespace {
 
 Status FrozenError() {
-  return {ErrorCode::kPermission, "it lies in a frozen tree, until 'cairn thaw'"};
+  return {ErrorCode::kPermission, "the path is in a frozen tree: run 'cairn thaw' first"};
 }
 
 // Adds the tops at and above the directory, as far as they are not `seen`.

@@ -30,7 +30,9 @@ Freshness::LeaderQuery MakeLeaderQuery(ReplicatedState& state,
       return done(serves.ok() ? ConfirmOwnIndex(state) : Fail(serves));
     }
     const std::shared_ptr<Channel> leader = find();
-    if (leader == nullptr) return done(Fail(ErrorCode::kNotLeader, "no metaserver leads"));
+    if (leader == nullptr) {
+      return done(Fail(ErrorCode::kNotLeader, "the metaservers have no leader"));
+    }
     FetchLeadersIndex(*leader, done);
   };
 }

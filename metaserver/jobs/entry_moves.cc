@@ -45,7 +45,8 @@ Result<std::string> FindKeptName(const v1::TreeJobRecord& job, const ReadView& v
     ASSIGN_OR_RETURN(const auto restored, FindEntry(view, InodeId(job.top()), kept));
     if (!old && !restored) return kept;
   }
-  return Fail(ErrorCode::kExists, "no name is free for what would be replaced");
+  return Fail(ErrorCode::kExists,
+              "cannot find an unused name under which to keep the replaced files");
 }
 
 Status MoveAside(const v1::Caller& caller, InodeId parent, const v1::DentryRecord& entry,

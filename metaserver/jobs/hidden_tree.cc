@@ -56,7 +56,7 @@ class TreeGrowth {
   Status FillFirst(size_t most) {
     std::string key = UnfilledDirectoryKey(job_.id(), job_.head());
     ASSIGN_OR_RETURN(auto unfilled, LoadRow<v1::UnfilledDirectory>(txn_, key));
-    if (!unfilled) return {ErrorCode::kCorruption, "the job has lost a directory"};
+    if (!unfilled) return {ErrorCode::kCorruption, "a directory of the job is missing"};
     const InodeId directory(unfilled->inode());
     ASSIGN_OR_RETURN(SourcePage page,
                      source_.List(unfilled->place(), unfilled->cursor(), most - work_));

@@ -55,7 +55,8 @@ Status InodeCopier::CheckRights(const v1::InodeRecord& source) const {
   if (!S_ISDIR(mode) && !S_ISREG(mode)) return OkStatus();
   const uint32_t rights = S_ISDIR(mode) ? kMayRead | kMayExecute : kMayRead;
   if (CheckAccess(attributes, order_.caller(), rights).ok()) return OkStatus();
-  return Status::Error(ErrorCode::kAccessDenied, "user {} may not read it", order_.caller().uid());
+  return Status::Error(ErrorCode::kAccessDenied, "user {} has no read permission",
+                       order_.caller().uid());
 }
 
 // Nobody but root gets a program that runs with the rights of another user or group.

@@ -31,14 +31,14 @@ constexpr Duration kLateOpensArriveWithin = std::chrono::milliseconds(250);
 Status CheckTrashCanKeep(const ClusterSpace& cluster, ReplicatedState& state) {
   if (state.IsNearReserve()) {
     return {ErrorCode::kNoSpace,
-            "a quota has no space for the present files, and the metaserver's disk is too full to "
-            "keep them in the trash"};
+            "keeping the current files would exceed a quota, and the metaserver's disk is too full "
+            "to keep them in the trash"};
   }
   ASSIGN_OR_RETURN(const ClusterSpace::Space space, cluster.CurrentSpace());
   if (!space.has_full_disk && space.available_bytes >= space.total_bytes / 50) return OkStatus();
   return {ErrorCode::kNoSpace,
-          "a quota has no space for the present files, and the disks are too full to keep them in "
-          "the trash: free some space, or remove those files first"};
+          "keeping the current files would exceed a quota, and the disks are too full to keep them "
+          "in the trash: free some space, or remove those files first"};
 }
 
 bool HasBegunExchange(const ReadView& view, uint64_t job) {
@@ -86,7 +86,7 @@ struct JobProposer::Attempt {
 
 void JobProposer::Propose(v1::Command command, const v1::TreeJobOrder& order, Proposer::Done done) {
   const Term term = parts_.state.ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "not leading"));
+  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
   auto inodes = FindEndangeredDatabases(*parts_.state.View(), command.tree_job());
   if (!inodes) return done(Fail(inodes.error()));
   const auto attempt = std::make_shared<Attempt>();
@@ -139,7 +139,7 @@ void JobProposer::LimitRecall(const std::weak_ptr<Attempt>& waiting, Duration li
     if (!cancel()) return;
     if (attempt->continues_hold) return attempt->Abort({ErrorCode::kBusy, "the target is in use"});
     attempt->Abort({ErrorCode::kTextBusy,
-                    "a mount cannot store its writes to the target, because disks are full or "
+                    "a mount cannot flush its writes to the target, because disks are full or "
                     "servers are down: see 'cairn health', or use --to PATH"});
   });
 }

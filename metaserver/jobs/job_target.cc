@@ -36,8 +36,8 @@ Result<std::vector<v1::DentryRecord>> LoadFirstEntries(const ReadView& view, Ino
 
 Status TooManyEntriesForOneStep() {
   return Status::Error(ErrorCode::kTooLarge,
-                       "one step cannot move more than {} entries of a directory: restore it to "
-                       "another place with --to",
+                       "cannot replace more than {} entries of a directory atomically: restore it "
+                       "to another path with --to",
                        kMostEntriesReplaced);
 }
 
@@ -97,11 +97,12 @@ Result<v1::InodeRecord> CheckJobTarget(const v1::TreeJobOrder& order,
   const InodeId id(order.directory());
   ASSIGN_OR_RETURN(auto directory, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
   if (!directory || !IsDirectory(*directory)) {
-    return Fail(ErrorCode::kNotFound, "the directory of the target was removed");
+    return Fail(ErrorCode::kNotFound, "the parent directory of the target was removed");
   }
   if (order.name().empty() && order.replaces()) {
     if (!IsOwner(directory->attributes(), order.caller())) {
-      return Fail(ErrorCode::kPermission, "only its owner may replace all entries of a directory");
+      return Fail(ErrorCode::kPermission,
+                  "only the owner of a directory can replace all of its entries");
     }
     ASSIGN_OR_RETURN(const auto entries, LoadFirstEntries(txn, id));
     if (entries.size() > kMostEntriesReplaced && !order.is_in_place()) {
@@ -116,9 +117,10 @@ Result<v1::InodeRecord> CheckJobTarget(const v1::TreeJobOrder& order,
     }
   }
   if (!CheckAccess(directory->attributes(), order.caller(), kMayWrite | kMayExecute).ok()) {
-    return Fail(ErrorCode::kAccessDenied, "user {} may not write {}", order.caller().uid(),
+    return Fail(ErrorCode::kAccessDenied, "user {} has no write permission on {}",
+                order.caller().uid(),
                 order.name().empty() ? "that directory: change its mode first"
-                                     : "the directory of the target");
+                                     : "the parent directory of the target");
   }
   RETURN_IF_ERROR(CheckNotFrozen(txn, *directory));
   return *std::move(directory);
@@ -148,7 +150,7 @@ Status PlaceResult(v1::InodeRecord& result, const v1::Time& now, v1::TreeJobReco
   ASSIGN_OR_RETURN(const v1::InodeRecord directory, CheckJobTarget(order, txn));
   if (order.name().empty()) {
     if (!IsDirectory(result)) {
-      return {ErrorCode::kIsDirectory, "a file cannot take the place of this directory"};
+      return {ErrorCode::kIsDirectory, "cannot replace this directory with a file"};
     }
     if (order.replaces()) RETURN_IF_ERROR(MoveEntriesAside(directory, now, job, txn));
     return ShowEntries(now, job, txn);

@@ -51,7 +51,7 @@ Status CheckMayStay(const v1::Replacement::Directory& pair, const v1::TreeJobOrd
   ASSIGN_OR_RETURN(const v1::InodeRecord restored, LoadDirectory(txn, InodeId(pair.restored())));
   if (!WillGuardAlike(live.attributes(), restored.attributes(), order)) {
     return Status::Error(ErrorCode::kPermission,
-                         "user {} may not give {} its former owner and permissions", caller.uid(),
+                         "user {} may not restore the owner and permissions of {}", caller.uid(),
                          Printable(live.name()));
   }
   const UsageSwap swap{UsageOf(txn, restored), UsageOf(txn, live)};

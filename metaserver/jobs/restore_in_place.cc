@@ -33,7 +33,7 @@ Result<bool> PlanDiscard(const v1::InodeRecord& result, const v1::InodeRecord& o
   if (!is_exceeded) {
     const Status& error = is_exceeded.error();
     if (job.usage().unremovable().empty()) return Fail(error);
-    return Fail(error.code(), "{}, because user {} cannot remove the present {}", error.message(),
+    return Fail(error.code(), "{}, because user {} cannot remove the current {}", error.message(),
                 job.order().caller().uid(), Printable(job.usage().unremovable()));
   }
   job.mutable_replacement()->set_must_discard(*is_exceeded);

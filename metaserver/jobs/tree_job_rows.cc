@@ -33,7 +33,7 @@ std::string LinkedCopyKey(uint64_t job, InodeId source) {
 
 Result<v1::TreeJobRecord> LoadTreeJob(const ReadView& view, uint64_t id) {
   ASSIGN_OR_RETURN(auto job, LoadRow<v1::TreeJobRecord>(view, TreeJobKey(id)));
-  if (!job || job->id() != id) return Fail(ErrorCode::kNotFound, "there is no job {}", id);
+  if (!job || job->id() != id) return Fail(ErrorCode::kNotFound, "job {} does not exist", id);
   return *std::move(job);
 }
 

@@ -87,10 +87,11 @@ void TreeJobRunner::StartJob(v1::TreeJobOrder order, Done done) {
 void TreeJobRunner::StartWithLiveFile(v1::Command start, const Proposer::Done& done) {
   const v1::TreeJobOrder& order = start.tree_job().order();
   if (order.replaces()) {
-    return done(Fail(ErrorCode::kInvalidArgument, "the clone of a live file replaces nothing"));
+    return done(Fail(ErrorCode::kInvalidArgument,
+                     "a clone of a live file cannot replace an existing target"));
   }
   const Term term = parts_.state.ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "not leading"));
+  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
   start.set_only_in_term(term.value);
   const auto propose = [this, start, done](Result<ColdHold> hold) mutable {
     if (!hold) return done(Fail(AsFinalFailure(hold.error())));
@@ -101,7 +102,7 @@ void TreeJobRunner::StartWithLiveFile(v1::Command start, const Proposer::Done& d
 }
 
 void TreeJobRunner::Cancel(uint64_t id, Done done) {
-  parts_.proposer.Propose(TreeJobFailure(id, {ErrorCode::kCancelled, "it was cancelled"}),
+  parts_.proposer.Propose(TreeJobFailure(id, {ErrorCode::kCancelled, "the job was cancelled"}),
                           AnswerWithJob(std::move(done)));
 }
 
@@ -180,7 +181,7 @@ Duration TreeJobRunner::BeginStep(const ReadView& view, const v1::TreeJobRecord&
     EndStep(id, internal::StatusOf(result), has_turn);
   };
   if (fails) {
-    LOG_WARN("a job has failed job={} error={}", job.id(), fatal);
+    LOG_WARN("job failed job={} error={}", job.id(), fatal);
     parts_.proposer.Propose(TreeJobFailure(job.id(), fatal), end);
   } else if (takes) {
     parts_.taker.Take(InodeId(job.order().inode()), SnapshotOriginOf(job), end);

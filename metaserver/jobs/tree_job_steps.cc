@@ -50,11 +50,12 @@ Status CheckFewJobs(const std::vector<TreeJob>& jobs, const v1::Caller& caller) 
   }
   if (own >= kMostTreeJobsOfUser) {
     return Status::Error(ErrorCode::kWouldBlock,
-                         "user {} has {} jobs, which is the most: see 'cairn job ls'", caller.uid(),
-                         own);
+                         "user {} has reached the limit of {} jobs: see 'cairn job ls'",
+                         caller.uid(), own);
   }
   if (all < kMostTreeJobs || IsRoot(caller)) return OkStatus();
-  return Status::Error(ErrorCode::kWouldBlock, "the cluster has {} jobs, which is the most", all);
+  return Status::Error(ErrorCode::kWouldBlock,
+                       "the cluster has reached the limit of {} jobs: see 'cairn job ls'", all);
 }
 
 // It passes over the ids whose places are taken. Most places are free.
@@ -165,7 +166,7 @@ Status BuildTreeJob(const v1::Command& command, TreeJob& job, MetadataTransactio
     *job.mutable_began_building() = command.time();
   }
   const Result<v1::InodeRecord> directory = LoadDirectory(txn, InodeId(job.order().directory()));
-  if (!directory) return {ErrorCode::kNotFound, "the directory of the target was removed"};
+  if (!directory) return {ErrorCode::kNotFound, "the parent directory of the target was removed"};
   ASSIGN_OR_RETURN(const std::unique_ptr<TreeSource> source, OpenTreeSource(job, txn));
   const InodeCopier copier(job.order(), *directory, command.time());
   if (job.top() == 0) {
@@ -197,13 +198,14 @@ Status PublishTreeJob(const v1::Command& command, TreeJob& job, MetadataTransact
 Status FailTreeJob(const v1::Command& command, TreeJob& job) {
   if (IsDecided(job)) {
     if (job.code() == command.tree_job().code()) return OkStatus();
-    return Status::Error(ErrorCode::kNotFound, "job {} has {} already", job.id(),
+    return Status::Error(ErrorCode::kNotFound, "job {} has already {}", job.id(),
                          job.code() == 0 ? "finished" : "failed");
   }
   std::string message = command.tree_job().message();
   if (job.has_replacement()) {
     if (command.tree_job().code() == static_cast<uint32_t>(ErrorCode::kCancelled)) {
-      return Status::Error(ErrorCode::kTextBusy, "job {} has begun to replace its target",
+      return Status::Error(ErrorCode::kTextBusy,
+                           "job {} cannot be cancelled: it has begun to replace its target",
                            job.id());
     }
     message += "; the target was changed already, and its old entries are in " + job.kept_name();
@@ -217,7 +219,7 @@ Status FailTreeJob(const v1::Command& command, TreeJob& job) {
 
 Status CleanTreeJob(const v1::Command& command, TreeJob& job, MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(const auto snapshot, FindSnapshotOfJob(txn, job));
-  if (snapshot) return {ErrorCode::kBusy, "the snapshot of the source is still there"};
+  if (snapshot) return {ErrorCode::kBusy, "the snapshot of the source still exists"};
   ASSIGN_OR_RETURN(bool is_clean, ShrinkHiddenTree(SizeOfJobStep(command), command, job, txn));
   if (is_clean && job.code() == 0) {
     ASSIGN_OR_RETURN(const std::unique_ptr<TreeSource> source, OpenTreeSource(job, txn));
@@ -245,7 +247,8 @@ Status RunTreeJobStep(const v1::Command& command, TreeJob& job, MetadataTransact
   if (step.kind() == Step::CLEAN && state == TreeJob::CLEANING) {
     return CleanTreeJob(command, job, txn);
   }
-  return Status::Error(ErrorCode::kBusy, "the step does not suit job {} as it is", job.id());
+  return Status::Error(ErrorCode::kBusy, "the step does not match the current state of job {}",
+                       job.id());
 }
 
 }  // namespace

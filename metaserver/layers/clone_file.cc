@@ -42,25 +42,28 @@ Result<bool> HasOtherExtender(const ReadView& view, InodeId file, SessionId own)
 }  // namespace
 
 Status MustBeCopied(std::string_view reason) {
-  return Status::Error(ErrorCode::kNotSupported, "the bytes have to be copied: {}", reason);
+  return Status::Error(ErrorCode::kNotSupported, "the data must be copied instead of cloned: {}",
+                       reason);
 }
 
 Status CheckCloneable(const ReadView& view, const v1::InodeRecord& source,
                       const v1::InodeRecord& target, uint64_t length) {
   const InodeId from(source.attributes().inode());
-  if (from.value == target.attributes().inode()) return MustBeCopied("it is the same file");
+  if (from.value == target.attributes().inode()) {
+    return MustBeCopied("source and target are the same file");
+  }
   if (source.is_released()) return MustBeCopied("the source is being removed");
   if (source.file().runs().empty()) return MustBeCopied("the source has no chunks");
   if (length == 0 || length > source.attributes().size()) {
-    return MustBeCopied("the source has another size");
+    return MustBeCopied("the size of the source has changed");
   }
   const v1::Layout& layout = source.file().layout();
   if (layout.pool() != target.file().layout().pool() ||
       layout.chunk_size() != target.file().layout().chunk_size()) {
-    return MustBeCopied("the files differ in their pool or their chunk size");
+    return MustBeCopied("the files have different pools or chunk sizes");
   }
   if (!HasNeverHadBytes(target) && !IsShorterClone(target, source, length)) {
-    return MustBeCopied("the target has had other bytes");
+    return MustBeCopied("the target has already held other data");
   }
   v1::TokenClaims layers;
   RETURN_IF_ERROR(DescribeLayers(view, from, source.file(), layers));
@@ -82,7 +85,7 @@ Result<v1::Outcome> CloneFile(const v1::Command& command, MetadataTransaction& t
   }
   ASSIGN_OR_RETURN(const bool is_shared,
                    HasOtherExtender(txn, id, SessionId(request.id().session())));
-  if (is_shared) return Fail(MustBeCopied("another mount has written the target"));
+  if (is_shared) return Fail(MustBeCopied("another mount has written to the target"));
 
   RETURN_IF_ERROR(ShareBytes(source, request.length(), target, txn));
   v1::Attributes& attributes = *target.mutable_attributes();

@@ -113,7 +113,7 @@ void ColdFiles::RecallWritersOfFrozenFiles() {
     return true;
   };
   const Status scanned = view->Scan(schema::kExtendPrefix, schema::kExtendPrefix, add);
-  if (!scanned.ok()) LOG_ERROR("writers of frozen files not known error={}", scanned);
+  if (!scanned.ok()) LOG_ERROR("cannot determine the writers of frozen files error={}", scanned);
   parts_.leases.AskToSettle(frozen, {});
 }
 

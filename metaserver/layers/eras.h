@@ -12,7 +12,7 @@
 namespace cairn {
 
 inline Status PowerWasLost() {
-  return {ErrorCode::kIoError, "disks have lost power before they had flushed"};
+  return {ErrorCode::kIoError, "disks lost power before the data was flushed"};
 }
 
 // Thread-safe. No call blocks. cluster/era_watch.h has the implementation.

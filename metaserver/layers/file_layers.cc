@@ -145,7 +145,8 @@ Status DescribeLayers(const ReadView& view, InodeId inode, const v1::FileMap& fi
   v1::FileLayers link = layers;
   for (int depth = 0; link.base() != 0; ++depth) {
     if (depth == kMostLayersOfFile) {
-      return Status::Error(ErrorCode::kCorruption, "the layers of inode {} have no end", inode);
+      return Status::Error(ErrorCode::kCorruption, "the layer chain of inode {} does not terminate",
+                           inode);
     }
     ASSIGN_OR_RETURN(v1::LayerRecord layer, LoadLayer(view, InodeId(link.base())));
     if (layer.state() != v1::LayerRecord::FOLDED && layer.state() != v1::LayerRecord::EMPTY) {

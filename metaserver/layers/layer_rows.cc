@@ -46,7 +46,10 @@ Result<std::optional<v1::LayerRecord>> FindLayer(const ReadView& view, InodeId l
 
 Result<v1::LayerRecord> LoadLayer(const ReadView& view, InodeId layer) {
   ASSIGN_OR_RETURN(std::optional<v1::LayerRecord> record, FindLayer(view, layer));
-  if (!record) return Fail(ErrorCode::kCorruption, "layer {} is in use and has no row", layer);
+  if (!record) {
+    return Fail(ErrorCode::kCorruption, "layer {} is in use, but its metadata row is missing",
+                layer);
+  }
   return *std::move(record);
 }
 

@@ -150,7 +150,7 @@ Status BeginFold(InodeId id, LayerPlan& plan, MetadataTransaction& txn) {
 Status AdvanceFold(uint64_t cursor, LayerPlan& plan, MetadataTransaction& txn) {
   v1::LayerRecord& upper = plan.upper_layer;
   if (plan.upper == InodeId() || cursor <= upper.folded_chunks()) {
-    return {ErrorCode::kBusy, "the fold is past this cursor"};
+    return {ErrorCode::kBusy, "the merge has already passed this cursor"};
   }
   upper.set_folded_chunks(cursor);
   AwaitTokens(upper, txn);
@@ -258,7 +258,7 @@ Status RunStepOfFile(const v1::Command& command, const LayerStep& step, Metadata
   const InodeId id(step.id());
   ASSIGN_OR_RETURN(auto file, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
   if (!file || !IsRegularFile(*file) || file->is_released()) {
-    return Status::Error(ErrorCode::kStaleHandle, "inode {} is gone", id);
+    return Status::Error(ErrorCode::kStaleHandle, "inode {} no longer exists", id);
   }
   if (step.kind() == StepKind::PREPARE_WRITE) {
     RETURN_IF_ERROR(PrepareWrite(*file, txn));
@@ -300,7 +300,9 @@ Result<LayerPlan> PlanLayerStep(const ReadView& view, InodeId layer) {
 }
 
 Result<v1::Outcome> RunLayerCommand(const v1::Command& command, MetadataTransaction& txn) {
-  if (!txn.state().has_books()) return Fail(ErrorCode::kNotSupported, "layers need the books");
+  if (!txn.state().has_books()) {
+    return Fail(ErrorCode::kNotSupported, "layers need usage totals to be enabled");
+  }
   bool raises_era = false;
   for (const LayerStep& step : command.layer().steps()) {
     Status status;

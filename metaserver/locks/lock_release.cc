@@ -54,9 +54,9 @@ void LockRelease::Release(SessionId session) {
   state_.Propose(std::move(command), [this, session](const Result<v1::Outcome>& outcome) {
     --under_way_;
     if (const Status status = StatusOfOutcome(outcome); !status.ok()) {
-      return LOG_WARN("locks not passed on, tried again session={} error={}", session, status);
+      return LOG_WARN("cannot release locks, retrying session={} error={}", session, status);
     }
-    LOG_INFO("locks passed on session={} locks={}", session, outcome->broken_locks());
+    LOG_INFO("locks released session={} locks={}", session, outcome->broken_locks());
     tell_(*outcome);
   });
 }

@@ -8,6 +8,13 @@ namespace cairn {
 
 inline constexpr uint64_t kEventsKept = 1000;
 
+// Chooses the text of an event that is composed while a command is applied. The text is stored, so
+// all releases in a group must produce the same bytes (rule M7: applying is deterministic).
+inline const char* EventWording(const MetadataTransaction& txn, const char* before_version_4,
+                                const char* current) {
+  return txn.state().cluster_version() < 4 ? before_version_4 : current;
+}
+
 // Gives the event its sequence and `time`.
 inline void AddEvent(v1::EventRecord event, const v1::Time& time, MetadataTransaction& txn) {
   const uint64_t sequence = txn.state().next_event() + 1;

@@ -20,7 +20,8 @@ v1::Outcome FailedOutcome(const Status& status) {
 Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
   const Operation::Run run = TraitsOf(command).operation.run;
   if (run == nullptr) {
-    return Fail(ErrorCode::kUnimplemented, "a command without an operation this version knows");
+    return Fail(ErrorCode::kUnimplemented,
+                "the command has no operation that this version supports");
   }
   Bookkeeper books(txn, command);
   ASSIGN_OR_RETURN(v1::Outcome outcome, run(command, txn));
@@ -58,7 +59,7 @@ v1::Outcome ApplyCommand(const v1::Command& command, MetadataTransaction& txn) {
     return FailedOutcome(RestoreNotConfirmed());
   }
   if (txn.state().cluster_id().empty() && !command.has_found_cluster() && !command.has_restore()) {
-    return FailedOutcome(Status(ErrorCode::kUnavailable, "the cluster is not founded"));
+    return FailedOutcome(Status(ErrorCode::kUnavailable, "the cluster is not initialized"));
   }
   const Status allowed = CheckRequiredVersion(command, txn.state());
   if (!allowed.ok()) return FailedOutcome(allowed);

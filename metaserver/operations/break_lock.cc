@@ -38,7 +38,7 @@ Result<v1::Outcome> BreakLock(const v1::Command& command, MetadataTransaction& t
     return outcome;
   }
   if (meant.session() == 0) {
-    return Fail(ErrorCode::kInvalidArgument, "the locks of which file, or of which session?");
+    return Fail(ErrorCode::kInvalidArgument, "specify the file or session whose locks to break");
   }
   ASSIGN_OR_RETURN(const std::vector<InodeId> inodes,
                    LockedFiles(SessionId(meant.session()), txn, meant.owner()));

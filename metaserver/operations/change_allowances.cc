@@ -71,7 +71,8 @@ Status ChangeAllowance(SessionId session, const v1::Allowance& asked, const v1::
   const Room need = Room::From(asked.granted()) - granted;
   if (!(need - kLargestNeed).empty() ||
       std::max(granted.bytes, granted.inodes) > kMaxAllowanceCount) {
-    return Status::Error(ErrorCode::kTooLarge, "an allowance of {} bytes and {} inodes more",
+    return Status::Error(ErrorCode::kTooLarge,
+                         "cannot reserve another {} bytes and {} inodes of quota in one request",
                          need.bytes, need.inodes);
   }
   if (!need.empty()) {

@@ -70,13 +70,17 @@ Status EraseReplies(SessionId session, MetadataTransaction& txn) {
   return OkStatus();
 }
 
-v1::EventRecord ShutOutEvent(const v1::SessionRecord& session) {
+v1::EventRecord ShutOutEvent(const v1::SessionRecord& session, const MetadataTransaction& txn) {
   v1::EventRecord event;
   event.set_severity("warning");
   event.set_code("SESSION_SHUT_OUT");
   event.set_subject(session.host() + ":" + session.mount_point());
-  event.set_text(fmt::format("session {}: what it held passes on, what it did not flush is lost",
-                             session.id()));
+  event.set_text(fmt::format(
+      fmt::runtime(EventWording(txn,
+                                "session {}: what it held passes on, what it did not flush is lost",
+                                "session {} was evicted: its locks and leases are released, and "
+                                "its unflushed writes are lost")),
+      session.id()));
   return event;
 }
 
@@ -91,7 +95,7 @@ void ShutOut(const v1::SessionRecord& session, const std::vector<InodeId>& writt
   for (const InodeId inode : written) fence.add_written(inode.value);
   txn.Put(schema::FenceKey(fence.sequence()), fence);
   txn.mutable_state().set_next_fence(fence.sequence());
-  AddEvent(ShutOutEvent(session), time, txn);
+  AddEvent(ShutOutEvent(session, txn), time, txn);
 }
 
 }  // namespace

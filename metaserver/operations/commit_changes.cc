@@ -30,7 +30,8 @@ Status TakeInodeId(uint64_t id, v1::SessionRecord& session) {
   auto& ranges = *session.mutable_inode_ranges();
   while (!ranges.empty() && ranges[0].end() <= id) ranges.DeleteSubrange(0, 1);
   if (ranges.empty() || id < ranges[0].next()) {
-    return Status::Error(ErrorCode::kPermission, "inode id {} is not the session's", id);
+    return Status::Error(ErrorCode::kPermission, "inode id {} is not reserved for this session",
+                         id);
   }
   ranges[0].set_next(id + 1);
   return OkStatus();
@@ -57,7 +58,7 @@ Status ApplyQueuedChange(SessionId session, const v1::QueuedChange& change, v1::
   if (change.command().empty()) return OkStatus();
   v1::Command command;
   if (!command.ParseFromString(change.command())) {
-    return Status(ErrorCode::kInvalidArgument, "it does not parse");
+    return Status(ErrorCode::kInvalidArgument, "cannot parse the change");
   }
   if (command.has_lock()) {
     ASSIGN_OR_RETURN(const v1::Outcome locked, Lock(command, txn));
@@ -90,7 +91,9 @@ Status EraseDelegation(SessionId session, MetadataTransaction& txn) {
 Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransaction& txn) {
   const v1::CommitChangesRequest& request = command.commit_changes();
   const SessionId session(request.id().session());
-  if (session == SessionId()) return Fail(ErrorCode::kInvalidArgument, "changes of no session");
+  if (session == SessionId()) {
+    return Fail(ErrorCode::kInvalidArgument, "committing changes requires a session");
+  }
   ASSIGN_OR_RETURN(std::optional<v1::SessionRecord> confined, LoadConfined(session, txn));
   v1::Outcome outcome;
   for (int i = 0; i < request.changes_size(); ++i) {

@@ -32,7 +32,7 @@ class NewGroups {
     for (int copy = 0; copy < copies_; ++copy) {
       const ServerId server(create_.servers(index * copies_ + copy));
       if (FindMember(group, server) != nullptr) {
-        return Fail(ErrorCode::kInvalidArgument, "member {} is named twice", server);
+        return Fail(ErrorCode::kInvalidArgument, "member {} is listed twice", server);
       }
       RETURN_IF_ERROR(AddMember(server, group));
     }
@@ -68,10 +68,13 @@ Result<v1::Outcome> CreateGroups(const v1::Command& command, MetadataTransaction
   const PoolId pool_id(create.pool());
   ASSIGN_OR_RETURN(auto pool, LoadRow<v1::Pool>(txn, schema::PoolKey(pool_id)));
   if (!pool) return Fail(ErrorCode::kNotFound, "pool {}", pool_id);
-  if (pool->group_count() != 0) return Fail(ErrorCode::kExists, "pool {} has groups", pool_id);
+  if (pool->group_count() != 0) {
+    return Fail(ErrorCode::kExists, "pool {} already has placement groups", pool_id);
+  }
   NewGroups groups(create, pool->copies(), txn);
   if (groups.count() == 0 || groups.count() > static_cast<int>(kMostGroupsOfGeneration)) {
-    return Fail(ErrorCode::kInvalidArgument, "{} groups", groups.count());
+    return Fail(ErrorCode::kInvalidArgument, "invalid number of placement groups: {}",
+                groups.count());
   }
   v1::StateRecord& state = txn.mutable_state();
   state.set_map_version(state.map_version() + 1);

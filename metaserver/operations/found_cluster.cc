@@ -12,18 +12,21 @@ namespace {
 
 Status CheckRequest(const v1::FoundClusterCommand& found) {
   if (found.cluster_id().empty() || found.cluster_id().size() > kMaxClusterIdBytes) {
-    return Status::Error(ErrorCode::kInvalidArgument, "a cluster id of {} bytes",
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid cluster id length: {} bytes",
                          found.cluster_id().size());
   }
   if (found.copies() == 0 || found.copies() > kMaxCopies) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{} copies", found.copies());
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid number of copies: {}",
+                         found.copies());
   }
   if (found.min_active() > found.copies()) {
-    return Status::Error(ErrorCode::kInvalidArgument, "{} of {} copies active", found.min_active(),
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid minimum of {} active copies out of {}", found.min_active(),
                          found.copies());
   }
   if (found.chunk_size() != 0 && !IsChunkSize(found.chunk_size())) {
-    return Status::Error(ErrorCode::kInvalidArgument, "chunks of {} bytes", found.chunk_size());
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid chunk size: {} bytes",
+                         found.chunk_size());
   }
   return OkStatus();
 }

@@ -17,14 +17,18 @@ constexpr size_t kMaxTextBytes = 255;
 constexpr size_t kMaxPathBytes = 4096;
 
 Status CheckRequest(const v1::JoinServerCommand& join) {
-  if (join.disk_uuid().empty()) return Status(ErrorCode::kInvalidArgument, "no disk uuid");
+  if (join.disk_uuid().empty()) {
+    return Status(ErrorCode::kInvalidArgument, "the disk UUID is missing");
+  }
   for (const std::string* text : {&join.disk_uuid(), &join.host(), &join.boot_id(), &join.rack(),
                                   &join.frames().host(), &join.frames().boot_id(),
                                   &join.damage()}) {
-    if (text->size() > kMaxTextBytes) return Status(ErrorCode::kTooLarge, "a server's address");
+    if (text->size() > kMaxTextBytes) {
+      return Status(ErrorCode::kTooLarge, "a text field of the join request is too long");
+    }
   }
   if (join.frames().unix_path().size() > kMaxPathBytes) {
-    return Status(ErrorCode::kTooLarge, "a server's socket path");
+    return Status(ErrorCode::kTooLarge, "the server's socket path is too long");
   }
   return OkStatus();
 }
@@ -69,7 +73,7 @@ Result<uint32_t> ChooseServerId(const v1::JoinServerCommand& join, const Metadat
   if (id == 0) return txn.state().next_server();
   ASSIGN_OR_RETURN(const auto taken, txn.Get(schema::ServerKey(ServerId(id))));
   if (taken || id == UINT32_MAX || txn.state().restore().phase() != v1::RestoreState::WAITING) {
-    return Fail(ErrorCode::kWrongCluster, "server {} cannot join the restore any more", id);
+    return Fail(ErrorCode::kWrongCluster, "server {} can no longer join the restore", id);
   }
   return id;
 }
@@ -145,9 +149,10 @@ Result<v1::Outcome> JoinServer(const v1::Command& command, MetadataTransaction& 
   if (known) {
     const ServerId id(static_cast<uint32_t>(schema::KeyNumber(*known)));
     ASSIGN_OR_RETURN(stored, LoadRow<v1::ServerRecord>(txn, schema::ServerKey(id)));
-    if (!stored) return Fail(ErrorCode::kInternal, "server {} has a disk but no row", id);
+    if (!stored) return Fail(ErrorCode::kInternal, "server {} has a disk but no metadata row", id);
     if (join.incarnation() < stored->incarnation()) {
-      return Fail(ErrorCode::kStaleRequest, "server {} was started again since", id);
+      return Fail(ErrorCode::kStaleRequest, "server {} has restarted since it sent this request",
+                  id);
     }
     KeepFromRow(*stored, server);
   } else {

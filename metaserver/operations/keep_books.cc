@@ -48,8 +48,11 @@ void AddCountedEvent(const v1::Time& time, MetadataTransaction& txn) {
   event.set_severity("info");
   event.set_code("FILES_COUNTED");
   event.set_subject("cluster");
-  event.set_text(fmt::format("{} inodes are counted, so 'cairn du' answers at once",
-                             txn.state().inode_count()));
+  event.set_text(fmt::format(
+      fmt::runtime(EventWording(
+          txn, "{} inodes are counted, so 'cairn du' answers at once",
+          "initial scan of {} inodes finished; usage totals are available in 'cairn du'")),
+      txn.state().inode_count()));
   AddEvent(std::move(event), time, txn);
 }
 

@@ -18,11 +18,11 @@ constexpr int kMostLocks = 4096;
 Status CheckLock(const v1::LockRequest& request) {
   const bool lets_go = request.type() == v1::LOCK_NONE;
   if (!v1::LockType_IsValid(request.type()) || request.first() > request.last()) {
-    return Status::Error(ErrorCode::kInvalidArgument, "a lock of type {} on bytes {} to {}",
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid lock of type {} on bytes {} to {}",
                          static_cast<int>(request.type()), request.first(), request.last());
   }
   if (lets_go || request.id().session() != 0) return OkStatus();
-  return Status(ErrorCode::kInvalidArgument, "a lock belongs to a session");
+  return Status(ErrorCode::kInvalidArgument, "a lock requires a session");
 }
 
 v1::Outcome Granted(uint64_t term, uint64_t index) {
@@ -49,7 +49,7 @@ std::optional<v1::Outcome> HasAlready(const v1::LockEntry& wanted, LockEntries& 
 v1::Outcome Refused() {
   v1::Outcome outcome;
   outcome.set_code(static_cast<uint32_t>(ErrorCode::kWouldBlock));
-  outcome.set_message("somebody else has the lock");
+  outcome.set_message("the lock is held by another owner");
   return outcome;
 }
 
@@ -57,7 +57,10 @@ Result<v1::Outcome> StandInLine(v1::LockEntry wanted, LockedFile& locks,
                                 const MetadataTransaction& txn) {
   if (!wanted.flock()) {
     ASSIGN_OR_RETURN(const bool deadlock, WouldDeadlock(wanted, locks.record(), txn));
-    if (deadlock) return Fail(ErrorCode::kDeadlock, "whoever has the lock waits for this owner");
+    if (deadlock) {
+      return Fail(ErrorCode::kDeadlock,
+                  "the lock holder is waiting for a lock that the caller holds");
+    }
   }
   *locks.record().add_waiting() = std::move(wanted);
   v1::Outcome outcome;
@@ -104,14 +107,16 @@ Result<v1::Outcome> Lock(const v1::Command& command, MetadataTransaction& txn) {
     RemoveRange(*locks.record().mutable_held(), entry);
     const int after = locks.record().held_size();
     if (after > before && after > kMostLocks) {  // one became two
-      return Fail(ErrorCode::kNoLocks, "inode {} has {} locks already", inode, kMostLocks);
+      return Fail(ErrorCode::kNoLocks, "inode {} has reached the limit of {} locks", inode,
+                  kMostLocks);
     }
   } else {
     ASSIGN_OR_RETURN(v1::InodeRecord file, LoadInode(txn, inode));
     MarkIfDatabase(entry, file, txn);
     ASSIGN_OR_RETURN(outcome, Ask(request, std::move(entry), MomentOf(command, txn), locks, txn));
     if (locks.record().held_size() + locks.record().waiting_size() > kMostLocks) {
-      return Fail(ErrorCode::kNoLocks, "inode {} has {} locks already", inode, kMostLocks);
+      return Fail(ErrorCode::kNoLocks, "inode {} has reached the limit of {} locks", inode,
+                  kMostLocks);
     }
   }
   RETURN_IF_ERROR(locks.Settle(command, outcome, txn));

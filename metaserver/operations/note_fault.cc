@@ -36,8 +36,12 @@ Status NoteDamagedSource(const v1::Command& command, MetadataTransaction& txn) {
   damage.set_scrub_order(server->scrub_order());
   txn.Put(key, *server);
   AddEvent(FaultEvent("error", "DAMAGED_COPY_USED", fmt::format("disk {}", source.server()),
-                      fmt::format("{} placement groups have no sound copy and go on with this "
-                                  "one; they may have lost synced data",
+                      fmt::format(fmt::runtime(EventWording(
+                                      txn,
+                                      "{} placement groups have no sound copy and go on with this "
+                                      "one; they may have lost synced data",
+                                      "{} placement groups have no healthy copy and now use the "
+                                      "copy on this disk; they may have lost synced data")),
                                   source.groups())),
            command.time(), txn);
   return OkStatus();

@@ -12,7 +12,7 @@ constexpr int kMostEvents = 100;
 Result<v1::Outcome> NoteRepair(const v1::Command& command, MetadataTransaction& txn) {
   const v1::NoteRepairCommand& note = command.note_repair();
   if (note.events_size() > kMostEvents) {
-    return Fail(ErrorCode::kTooLarge, "{} events", note.events_size());
+    return Fail(ErrorCode::kTooLarge, "too many events in one command: {}", note.events_size());
   }
   if (note.has_repair()) txn.Put(schema::RepairKey(), note.repair());
   for (const v1::EventRecord& event : note.events()) AddEvent(event, command.time(), txn);

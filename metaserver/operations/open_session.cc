@@ -13,11 +13,11 @@ constexpr int kMaxSessionsOfUser = 64;
 
 Status CheckRequest(const v1::OpenSessionCommand& open) {
   if (open.client_id().empty() || open.client_id().size() > kMaxClientIdBytes) {
-    return Status::Error(ErrorCode::kInvalidArgument, "a client id of {} bytes",
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid client id length: {} bytes",
                          open.client_id().size());
   }
   if (open.host().size() > kMaxClientHostBytes || open.mount_point().size() > kMaxMountPointBytes) {
-    return Status(ErrorCode::kTooLarge, "the host or mount point of a session");
+    return Status(ErrorCode::kTooLarge, "the host name or mount point of the session is too long");
   }
   return OkStatus();
 }
@@ -32,7 +32,8 @@ Status CheckCount(const v1::OpenSessionCommand& open, const MetadataTransaction&
         return count < kMaxSessionsOfUser;
       }));
   if (count < kMaxSessionsOfUser) return OkStatus();
-  return Status::Error(ErrorCode::kBusy, "user {} has {} mounts already", open.user(), count);
+  return Status::Error(ErrorCode::kBusy, "user {} has reached the limit of {} mounts", open.user(),
+                       count);
 }
 
 }  // namespace
@@ -47,12 +48,12 @@ Result<v1::Outcome> OpenSession(const v1::Command& command, MetadataTransaction&
     const SessionId id(schema::KeyNumber(*known));
     ASSIGN_OR_RETURN(const auto session, LoadRow<v1::SessionRecord>(txn, schema::SessionKey(id)));
     if (open.has_user() && (!session || session->user() != open.user())) {
-      return Fail(ErrorCode::kPermission, "the session of client {} is not user {}'s",
+      return Fail(ErrorCode::kPermission, "the session of client {} does not belong to user {}",
                   open.client_id(), open.user());
     }
     if (open.export_serial() != 0 &&
         (!session || session->export_serial() != open.export_serial())) {
-      return Fail(ErrorCode::kPermission, "the session of client {} is not of this export",
+      return Fail(ErrorCode::kPermission, "the session of client {} does not belong to this export",
                   open.client_id());
     }
     outcome.set_session(id.value);

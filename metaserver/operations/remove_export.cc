@@ -7,7 +7,7 @@ Result<v1::Outcome> RemoveExport(const v1::Command& command, MetadataTransaction
   const std::string key = schema::ExportKey(remove.name());
   ASSIGN_OR_RETURN(const auto stored, txn.Get(key));
   if (!stored) {
-    return Fail(ErrorCode::kNotFound, "there is no export \"{}\"; 'cairn export ls' shows them",
+    return Fail(ErrorCode::kNotFound, "export \"{}\" does not exist; see 'cairn export ls'",
                 remove.name());
   }
   const uint64_t count = txn.state().export_count();

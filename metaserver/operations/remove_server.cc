@@ -40,21 +40,29 @@ Result<Losses> LookAtLosses(ServerId server, const MetadataTransaction& txn) {
 Status EndGenerations(const std::set<PoolId>& pools, MetadataTransaction& txn) {
   for (const PoolId id : pools) {
     ASSIGN_OR_RETURN(auto pool, LoadRow<v1::Pool>(txn, schema::PoolKey(id)));
-    if (!pool) return Status::Error(ErrorCode::kInternal, "pool {} has groups but no row", id);
+    if (!pool) {
+      return Status::Error(ErrorCode::kInternal, "pool {} has placement groups but no metadata row",
+                           id);
+    }
     EndGeneration(*pool);
     txn.Put(schema::PoolKey(id), *pool);
   }
   return OkStatus();
 }
 
-v1::EventRecord LossEvent(ServerId server, const Losses& losses) {
+v1::EventRecord LossEvent(ServerId server, const Losses& losses, const MetadataTransaction& txn) {
   v1::EventRecord event;
   event.set_severity(losses.lost > 0 ? "error" : "warning");
   event.set_code("LOSS_ACCEPTED");
   event.set_subject(fmt::format("chunkserver {}", server));
-  event.set_text(fmt::format("removed for good with the only copies of {} placement groups; {} "
-                             "more go on without it once the other copies are back",
-                             losses.lost, losses.doubted));
+  event.set_text(
+      fmt::format(fmt::runtime(EventWording(
+                      txn,
+                      "removed for good with the only copies of {} placement groups; {} "
+                      "more go on without it once the other copies are back",
+                      "permanently removed with the only copies of {} placement groups; {} more "
+                      "will resume without it when their other copies are back online")),
+                  losses.lost, losses.doubted));
   return event;
 }
 
@@ -65,7 +73,7 @@ Result<v1::Outcome> RemoveServer(const v1::Command& command, MetadataTransaction
   const ServerId id(command.remove_server().server());
   const std::string key = schema::ServerKey(id);
   ASSIGN_OR_RETURN(const auto server, LoadRow<v1::ServerRecord>(txn, key));
-  if (!server) return Fail(ErrorCode::kNotFound, "there is no server {}", id);
+  if (!server) return Fail(ErrorCode::kNotFound, "server {} does not exist", id);
   ASSIGN_OR_RETURN(Losses losses, LookAtLosses(id, txn));
   if (losses.needed != command.remove_server().give_up_groups()) {
     return Fail(ErrorCode::kNotEmpty, "server {} holds copies of {} placement groups", id,
@@ -78,7 +86,9 @@ Result<v1::Outcome> RemoveServer(const v1::Command& command, MetadataTransaction
     txn.Put(schema::GroupKey(PgId(group.id())), group);
   }
   RETURN_IF_ERROR(EndGenerations(losses.broken_pools, txn));
-  if (losses.lost + losses.doubted > 0) AddEvent(LossEvent(id, losses), command.time(), txn);
+  if (losses.lost + losses.doubted > 0) {
+    AddEvent(LossEvent(id, losses, txn), command.time(), txn);
+  }
   txn.Erase(key);
   txn.Erase(schema::DiskKey(server->disk_uuid()));
   v1::Outcome outcome;

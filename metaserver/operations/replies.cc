@@ -13,13 +13,14 @@ namespace {
 
 Status CheckId(const v1::RequestId& id, const v1::SessionRecord& session) {
   if (id.sequence() < session.lowest_unanswered()) {
-    return Status::Error(ErrorCode::kStaleRequest, "request {} of session {} was answered",
+    return Status::Error(ErrorCode::kStaleRequest, "request {} of session {} was already answered",
                          id.sequence(), id.session());
   }
   if (id.sequence() >> 63 != 0 || id.lowest_unanswered() > id.sequence() ||
       id.sequence() - std::max(id.lowest_unanswered(), session.lowest_unanswered()) >=
           kMaxOutstanding) {
-    return Status::Error(ErrorCode::kInvalidArgument, "request {} with {} the lowest unanswered",
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid request number {}: the lowest unanswered request is {}",
                          id.sequence(), id.lowest_unanswered());
   }
   return OkStatus();

@@ -41,7 +41,7 @@ Status LoadBackupHeader(const v1::RestoreCommand::Load& load, const v1::Time& ti
                         MetadataTransaction& txn) {
   v1::StateRecord state = load.request().record().header().state();
   if (state.cluster_id().empty() || state.cluster_id() == load.request().cluster_id()) {
-    return Status(ErrorCode::kInvalidArgument, "a backup is restored under a new cluster id");
+    return Status(ErrorCode::kInvalidArgument, "a backup must be restored under a new cluster id");
   }
   const v1::StateRecord& own = txn.state();
   v1::RestoreState& restore = *state.mutable_restore();
@@ -76,20 +76,20 @@ Status LoadBackupRow(const v1::SnapshotBlock::Row& row, MetadataTransaction& txn
   const bool bad_disk_row = key.starts_with('u') && row.value().size() != sizeof(uint64_t);
   // The readers of rows take numbers out of their keys without looking at the length.
   if (!IsWholeKey(key) || !FindRowKind(key)->is_in_backup || bad_disk_row) {
-    return Status(ErrorCode::kCorruption, "the backup holds a row that no metaserver saves");
+    return Status(ErrorCode::kCorruption, "the backup contains an unexpected metadata row");
   }
   if (key.starts_with(schema::kInodePrefix)) {
     v1::InodeRecord inode;
     RETURN_IF_ERROR(ParseRow(key, row.value(), inode));
     if (IsRegularFile(inode) && !IsChunkSize(inode.file().layout().chunk_size())) {
-      return Status(ErrorCode::kCorruption, "the backup holds a file without a chunk size");
+      return Status(ErrorCode::kCorruption, "the backup contains a file without a chunk size");
     }
   }
   if (key.starts_with(kLayerPrefix)) {
     v1::LayerRecord layer;
     RETURN_IF_ERROR(ParseRow(key, row.value(), layer));
     if (layer.state() != v1::LayerRecord::TOP && !IsChunkSize(layer.layout().chunk_size())) {
-      return Status(ErrorCode::kCorruption, "the backup holds a layer without a chunk size");
+      return Status(ErrorCode::kCorruption, "the backup contains a layer without a chunk size");
     }
   }
   if (key.starts_with(schema::kServerPrefix)) {
@@ -120,15 +120,15 @@ Status LoadBackupRecord(const v1::Command& command, MetadataTransaction& txn) {
   const v1::LoadSnapshotRequest& request = command.restore().load().request();
   const v1::StateRecord& state = txn.state();
   if (state.has_restore() && state.restore().snapshot_id() != request.snapshot_id()) {
-    return Status(ErrorCode::kWrongCluster,
-                  "these metaservers hold another backup: stop them, and start them on new "
-                  "directories. Keep the present ones if that restore was confirmed: they then "
-                  "hold the metadata of all files");
+    return Status(
+        ErrorCode::kWrongCluster,
+        "these metaservers hold another backup: restart them with new directories. If that restore "
+        "was confirmed, keep the current directories, which contain the metadata of all files");
   }
   const uint64_t loaded = state.restore().records_loaded();
   if (request.position() < loaded) return OkStatus();
   if (!state.cluster_id().empty()) {
-    return Status::Error(ErrorCode::kWrongCluster, "these metaservers hold cluster {} already",
+    return Status::Error(ErrorCode::kWrongCluster, "these metaservers already belong to cluster {}",
                          state.cluster_id());
   }
   const v1::SnapshotRecord& record = request.record();
@@ -277,8 +277,8 @@ std::vector<std::string> ReplacedClusters(const v1::StateRecord& state) {
 
 Status RestoreNotConfirmed() {
   return Status(ErrorCode::kReadOnly,
-                "this cluster is being restored from a backup and serves nothing before 'cairn "
-                "meta backup confirm'");
+                "this cluster is being restored from a backup and is unavailable until you run "
+                "'cairn meta backup confirm'");
 }
 
 bool RunsDuringRestore(const v1::Command& command) {

@@ -35,7 +35,8 @@ Status EraseOldFences(const v1::TokenKeysRecord& kept, int64_t now, MetadataTran
 Result<v1::Outcome> RotateTokenKey(const v1::Command& command, MetadataTransaction& txn) {
   const v1::RotateTokenKeyCommand& rotate = command.rotate_token_key();
   if (rotate.secret().size() != kTokenKeyBytes) {
-    return Fail(ErrorCode::kInvalidArgument, "a token key of {} bytes", rotate.secret().size());
+    return Fail(ErrorCode::kInvalidArgument, "invalid token key length: {} bytes",
+                rotate.secret().size());
   }
   ASSIGN_OR_RETURN(auto row, LoadRow<v1::TokenKeysRecord>(txn, schema::TokenKeysKey()));
   v1::TokenKeysRecord record = row ? *std::move(row) : v1::TokenKeysRecord();

@@ -9,15 +9,15 @@ Status CheckRequest(const v1::SetLayoutCommand& set) {
   const bool sets_something = set.copies() != 0 || set.chunk_size() != 0;
   if (sets_something == set.inherit()) {
     return Status(ErrorCode::kInvalidArgument,
-                  "a directory is told copies or a chunk size, or else to inherit both");
+                  "either set the number of copies or the chunk size, or inherit both");
   }
   if (set.copies() > kMaxCopies) {
-    return Status::Error(ErrorCode::kInvalidArgument, "copies is 1 to {}, not {}", kMaxCopies,
-                         set.copies());
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "the number of copies must be 1 to {}, not {}", kMaxCopies, set.copies());
   }
   if (set.chunk_size() == 0 || IsChunkSize(set.chunk_size())) return OkStatus();
   return Status::Error(ErrorCode::kInvalidArgument,
-                       "chunks of {} bytes: a power of two from {} to {} is needed",
+                       "invalid chunk size of {} bytes: must be a power of two from {} to {}",
                        set.chunk_size(), kMinChunkSize, kMaxChunkSize);
 }
 
@@ -35,7 +35,7 @@ v1::Pool NewPool(PoolId id, uint32_t copies, const v1::Pool& like) {
 // its groups on first use.
 Result<PoolId> PoolFor(uint32_t copies, MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(const auto first, LoadRow<v1::Pool>(txn, schema::PoolKey(kDefaultPool)));
-  if (!first) return Fail(ErrorCode::kInternal, "there is no pool {}", kDefaultPool);
+  if (!first) return Fail(ErrorCode::kInternal, "pool {} does not exist", kDefaultPool);
   for (PoolId id = kDefaultPool;; id = PoolId(id.value + 1)) {
     ASSIGN_OR_RETURN(const auto pool, LoadRow<v1::Pool>(txn, schema::PoolKey(id)));
     if (pool && pool->copies() == copies) return id;

@@ -27,8 +27,8 @@ Result<v1::Outcome> SetPool(const v1::Command& command, MetadataTransaction& txn
   ASSIGN_OR_RETURN(auto pool, LoadRow<v1::Pool>(txn, key));
   if (!pool) return Fail(ErrorCode::kNotFound, "pool {}", set.pool());
   if (set.min_active() > pool->copies()) {
-    return Fail(ErrorCode::kInvalidArgument, "{} of {} copies active", set.min_active(),
-                pool->copies());
+    return Fail(ErrorCode::kInvalidArgument, "invalid minimum of {} active copies out of {}",
+                set.min_active(), pool->copies());
   }
   const std::string before = pool->SerializeAsString();
   if (set.min_active() != 0) pool->set_min_active(set.min_active());

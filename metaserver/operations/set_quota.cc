@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "common/cluster_version.h"
+#include "common/units.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/operations/operations.h"
 #include "metaserver/quotas/quota_keeper.h"
@@ -20,12 +21,12 @@ Status CheckQuotaSubject(QuotaId quota, const MetadataTransaction& txn) {
     return OkStatus();
   if (quota.kind() != QuotaId::Kind::kDirectory) {
     const bool is_owner = quota.kind() <= QuotaId::Kind::kGroup && quota.id() <= UINT32_MAX;
-    return is_owner ? OkStatus() : Status(ErrorCode::kInvalidArgument, "it is no user or group");
+    return is_owner ? OkStatus() : Status(ErrorCode::kInvalidArgument, "invalid user or group");
   }
   ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(txn, InodeId(quota.id())));
   if (IsDirectory(inode)) return OkStatus();
   return {ErrorCode::kNotDirectory,
-          "a quota is for a directory, a user or a group, not for a file"};
+          "a quota applies to a directory, a user or a group, not to a file"};
 }
 
 Result<v1::QuotaLimits> ChangedLimits(const v1::QuotaLimits& before,
@@ -39,17 +40,20 @@ Result<v1::QuotaLimits> ChangedLimits(const v1::QuotaLimits& before,
   uint64_t grace = before.grace_seconds() == 0 ? kDefaultGraceSeconds : before.grace_seconds();
   if (change.has_grace_seconds()) grace = change.grace_seconds();
   if (hard.empty() && soft.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, "a quota needs a limit; 'cairn quota rm' removes one");
+    return Fail(ErrorCode::kInvalidArgument,
+                "a quota needs a limit; to remove a quota, run 'cairn quota rm'");
   }
   if (grace == 0 || grace > kMaxGraceSeconds) {
-    return Fail(ErrorCode::kInvalidArgument, "a grace lasts from 1 s to 3650 d, not {} s", grace);
+    return Fail(ErrorCode::kInvalidArgument,
+                "the grace period must be between 1 second and 3650 days, not {}",
+                DurationInWords(grace));
   }
   for (const RoomPart part : kRoomParts) {
     if (hard.*part > kMaxQuotaLimit || soft.*part > kMaxQuotaLimit) {
-      return Fail(ErrorCode::kInvalidArgument, "a limit is at most {}", kMaxQuotaLimit);
+      return Fail(ErrorCode::kInvalidArgument, "a quota limit cannot exceed {}", kMaxQuotaLimit);
     }
     if (hard.*part == 0 || soft.*part <= hard.*part) continue;
-    return Fail(ErrorCode::kInvalidArgument, "the soft limit of {} is above the hard one of {}",
+    return Fail(ErrorCode::kInvalidArgument, "the soft limit of {} exceeds the hard limit of {}",
                 QuotaAmountText(part, soft.*part), QuotaAmountText(part, hard.*part));
   }
   v1::QuotaLimits limits;
@@ -73,10 +77,11 @@ Status FollowDefaultQuota(QuotaId changed, const v1::Time& now, MetadataTransact
 // A row that does not parse can be removed too.
 Status RemoveQuota(QuotaId quota, const v1::Time& now, MetadataTransaction& txn) {
   const std::optional<Standing> before = LoadStanding(txn, quota).value_or(std::nullopt);
-  if (before && before->is_inherited)
-    return {ErrorCode::kNotFound, "it has no quota of its own; the default quota applies"};
+  if (before && before->is_inherited) {
+    return {ErrorCode::kNotFound, "no individual quota is set; the default quota applies"};
+  }
   ASSIGN_OR_RETURN(const auto row, txn.Get(schema::QuotaKey(quota)));
-  if (!row) return {ErrorCode::kNotFound, "it has no quota"};
+  if (!row) return {ErrorCode::kNotFound, "no quota is set"};
   EraseQuota(quota, txn);
   if (quota.is_default()) return FollowDefaultQuota(quota, now, txn);
   if (const auto inherited = LoadStanding(txn, quota).value_or(std::nullopt)) {
@@ -105,7 +110,7 @@ Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& tx
   v1::QuotaSummary& quotas = *txn.mutable_state().mutable_books()->mutable_quotas();
   const bool is_new = !before || !before->has_limits();
   if (is_new && quotas.count() >= kMaxQuotas) {
-    return Fail(ErrorCode::kTooLarge, "a cluster has at most {} quotas", kMaxQuotas);
+    return Fail(ErrorCode::kTooLarge, "the cluster has reached the limit of {} quotas", kMaxQuotas);
   }
   v1::QuotaRecord record = before.value_or(v1::QuotaRecord());
   ASSIGN_OR_RETURN(*record.mutable_limits(), ChangedLimits(record.limits(), change));

@@ -6,9 +6,10 @@ Result<v1::Outcome> SetServer(const v1::Command& command, MetadataTransaction& t
   const v1::SetServerCommand& set = command.set_server();
   const std::string key = schema::ServerKey(ServerId(set.server()));
   ASSIGN_OR_RETURN(auto server, LoadRow<v1::ServerRecord>(txn, key));
-  if (!server) return Fail(ErrorCode::kNotFound, "there is no server {}", set.server());
+  if (!server) return Fail(ErrorCode::kNotFound, "server {} does not exist", set.server());
   if (!v1::ServerState_IsValid(set.state())) {
-    return Fail(ErrorCode::kInvalidArgument, "server state {}", static_cast<int>(set.state()));
+    return Fail(ErrorCode::kInvalidArgument, "invalid server state {}",
+                static_cast<int>(set.state()));
   }
   server->set_state(set.state());
   server->clear_maintenance_until();

@@ -17,7 +17,7 @@ Result<v1::Outcome> StartScrub(const v1::Command& command, MetadataTransaction& 
         return true;
       }));
   if (servers.empty() && wanted != 0) {
-    return Fail(ErrorCode::kNotFound, "there is no server {}", wanted);
+    return Fail(ErrorCode::kNotFound, "server {} does not exist", wanted);
   }
   for (v1::ServerRecord& server : servers) {
     server.set_scrub_order(server.scrub_order() + 1);

@@ -27,8 +27,8 @@ Status JobWaiters::Wait(InodeId queue, uint32_t uid, Duration patience, std::fun
     const auto of_user = count_by_user_.find(uid);
     const size_t own = of_user == count_by_user_.end() ? 0 : of_user->second;
     if (count_ >= kMostWaiters || (uid != 0 && own >= kMostWaitersOfUser)) {
-      return Status::Error(ErrorCode::kBusy, "too many workers wait: {}, and {} of user {}", count_,
-                           own, uid);
+      return Status::Error(ErrorCode::kBusy, "too many waiting workers: {} in total, {} of user {}",
+                           count_, own, uid);
     }
     ++count_;
     ++count_by_user_[uid];

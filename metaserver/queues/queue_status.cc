@@ -27,7 +27,7 @@ Result<v1::QueueRecord> LoadQueue(const ReadView& view, InodeId directory) {
   ASSIGN_OR_RETURN(auto queue, LoadRow<v1::QueueRecord>(view, schema::QueueKey(directory)));
   if (queue) return *std::move(queue);
   return Fail(ErrorCode::kInvalidArgument,
-              "the directory is no queue: 'cairn queue create' makes one");
+              "the directory is not a queue: run 'cairn queue create' first");
 }
 
 Result<v1::QueueStatus> DescribeQueue(const ReadView& view, InodeId directory,

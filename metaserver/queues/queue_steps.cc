@@ -112,7 +112,7 @@ Status RunMakeQueue(TransactionRun& run, const v1::Step& step, v1::StepResult& r
   ASSIGN_OR_RETURN(const v1::InodeRecord directory, run.FindDirectory(step.path()));
   const InodeId id(directory.attributes().inode());
   if (!IsOwner(directory.attributes(), run.caller())) {
-    return {ErrorCode::kPermission, "only the owner of the directory may do that"};
+    return {ErrorCode::kPermission, "only the owner of the directory can configure it as a queue"};
   }
   RETURN_IF_ERROR(CheckNotFrozen(txn, directory));
   run.Hold(id);
@@ -121,7 +121,10 @@ Status RunMakeQueue(TransactionRun& run, const v1::Step& step, v1::StepResult& r
   v1::QueueRecord queue = old.value_or(v1::QueueRecord());
   if (!old) {
     ASSIGN_OR_RETURN(const bool is_empty, IsEmptyDirectory(txn, id));
-    if (!is_empty) return {ErrorCode::kNotEmpty, "it is not empty: move the jobs in afterwards"};
+    if (!is_empty) {
+      return {ErrorCode::kNotEmpty,
+              "the directory is not empty: create the queue first, then move the jobs in"};
+    }
     *queue.mutable_settings() = UsualQueueSettings();
     v1::Books& books = *txn.mutable_state().mutable_books();
     books.set_queue_count(books.queue_count() + 1);
@@ -129,7 +132,8 @@ Status RunMakeQueue(TransactionRun& run, const v1::Step& step, v1::StepResult& r
   queue.mutable_settings()->MergeFrom(step.queue());
   queue.DiscardUnknownFields();
   if (queue.settings().attempts() == 0 || queue.settings().timeout_seconds() == 0) {
-    return {ErrorCode::kInvalidArgument, "a job needs at least one attempt, of at least a second"};
+    return {ErrorCode::kInvalidArgument,
+            "a job needs at least one attempt and a time limit of at least 1 second"};
   }
   txn.Put(schema::QueueKey(id), queue);
   ShowAsQueue(run, directory);
@@ -154,7 +158,7 @@ Status RunTake(TransactionRun& run, const v1::Step& step, v1::StepResult& result
   if (inode == InodeId()) return OkStatus();
   ShowAsQueue(run, directory);
   std::optional<v1::JobRecord> job = FindJob(txn, inode);
-  if (!job) return Status::Error(ErrorCode::kCorruption, "job {} has no row", inode);
+  if (!job) return Status::Error(ErrorCode::kCorruption, "job {} has no metadata row", inode);
   if (inode == oldest) queue.set_head(job->position());
   txn.Put(schema::QueueKey(id), queue);
 
@@ -184,7 +188,7 @@ Status RunExtend(TransactionRun& run, const v1::Step& step, v1::StepResult& resu
   const bool is_taken = job && job->state() == v1::JobRecord::TAKEN && !IsRewritten(*job);
   const v1::LockEntry* lock = is_taken ? FindFlock(locks.record(), job->lock_index()) : nullptr;
   if (!job || lock == nullptr || !SameOwner(*lock, run.OwnLock())) {
-    return {ErrorCode::kNoLocks, "this worker does not have the job"};
+    return {ErrorCode::kNoLocks, "this worker does not hold the job"};
   }
   result.set_inode(place.inode.value);
   SetJobTimeout(run, step, place.inode, *job, result);

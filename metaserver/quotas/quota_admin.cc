@@ -35,7 +35,7 @@ Result<QuotaId> QuotaNamedBy(const ReadView& view, const v1::QuotaSubject& subje
   } else if (v1::QuotaSubject::Kind_IsValid(subject.kind()) && subject.id() <= UINT32_MAX) {
     return QuotaId::Of(static_cast<QuotaId::Kind>(subject.kind()), subject.id());
   }
-  return Fail(ErrorCode::kInvalidArgument, "{} is no directory, user or group", subject.id());
+  return Fail(ErrorCode::kInvalidArgument, "invalid directory, user or group id {}", subject.id());
 }
 
 Result<v1::QuotaStatus> DescribeWithPath(const ReadView& view, QuotaId quota, const v1::Time& now) {

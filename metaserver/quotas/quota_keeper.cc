@@ -107,7 +107,7 @@ void QuotaKeeper::CheckFurtherName(const ChangeSet& changes, InodeId inode, Inod
   const InodeId from = removed == changes.removed_names.end() ? parent : removed->directory;
   if (HaveSameQuotas(from, added->directory)) return;
   Refuse(Status::Error(ErrorCode::kCrossDevice,
-                       "inode {} would have names under different quotas of directories", inode));
+                       "inode {} would have hard links under different directory quotas", inode));
 }
 
 Status QuotaKeeper::Finish(const Amounts& added) {

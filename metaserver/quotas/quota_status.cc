@@ -44,12 +44,12 @@ Result<std::set<QuotaId>> OwnersAskedFor(const v1::GetQuotasRequest& request, bo
   const auto id = static_cast<uint32_t>(owner.id());
   if (id != owner.id() ||
       (owner.kind() != v1::QuotaSubject::USER && owner.kind() != v1::QuotaSubject::GROUP)) {
-    return Fail(ErrorCode::kInvalidArgument, "the owner is no user or group");
+    return Fail(ErrorCode::kInvalidArgument, "the owner must be a user or a group");
   }
   const QuotaId quota =
       owner.kind() == v1::QuotaSubject::USER ? QuotaId::OfUser(id) : QuotaId::OfGroup(id);
   if (sees_all || own.contains(quota)) return std::set{quota};
-  return Fail(ErrorCode::kPermission, "only root is told the quota of {}", QuotaName(quota));
+  return Fail(ErrorCode::kPermission, "only root can view the quota of {}", QuotaName(quota));
 }
 
 // The nearest of `tops` and all above it become "...".

@@ -51,7 +51,7 @@ void LogLargestHolder(const ReadView& view, QuotaId quota) {
     return true;
   };
   if (!view.Scan(schema::kSessionPrefix, schema::kSessionPrefix, look).ok()) return;
-  LOG_WARN("calls wait for reserved room quota=\"{}\" session={} bytes={} inodes={}",
+  LOG_WARN("calls are waiting for reserved quota space quota=\"{}\" session={} bytes={} inodes={}",
            QuotaName(quota), holder, most.bytes, most.inodes);
 }
 

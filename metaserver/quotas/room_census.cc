@@ -122,9 +122,9 @@ v1::HealthItem QuotaItem(HealthCode code, const v1::QuotaStatus& quota) {
     text = "its hard limit is reached, so writes or new files fail";
   } else if (quota.has_grace_seconds_left()) {
     const uint64_t minutes = (quota.grace_seconds_left() + 59) / 60;
-    text += minutes == 0
-                ? ", and the grace has ended"
-                : fmt::format(", and the grace ends in {} h {} min", minutes / 60, minutes % 60);
+    text += minutes == 0 ? ", and the grace period has ended"
+                         : fmt::format(", and the grace period ends in {} h {} min", minutes / 60,
+                                       minutes % 60);
   }
   return MakeHealthItem(code,
                         subject.path().empty() ? QuotaName(id) : "directory " + subject.path(),
@@ -160,8 +160,8 @@ std::vector<v1::HealthItem> DiagnoseQuotas(const v1::RoomUse& room) {
       ++shown;
     }
     if (shown == count) continue;
-    items.push_back(
-        MakeHealthItem(code, "other quotas", fmt::format("{} more like these", count - shown)));
+    items.push_back(MakeHealthItem(code, "other quotas",
+                                   fmt::format("{} more in the same state", count - shown)));
   }
   return items;
 }

@@ -52,12 +52,13 @@ Status Standing::CheckRoom(RoomPart part, uint64_t more, const v1::Time& now) co
   const uint64_t wanted = used.*part + more;
   const char* unit = part == &Room::bytes ? "bytes" : "inodes";
   if (wanted > limit) {
-    return Status::Error(ErrorCode::kQuotaExceeded, "{} may have {} {}, and would have {}",
+    return Status::Error(ErrorCode::kQuotaExceeded, "{} is limited to {} {}, but would use {}",
                          QuotaName(id), limit, unit, wanted);
   }
   if (held.*part <= limit - wanted) return OkStatus();
-  return Status::Error(ErrorCode::kBusy, "mounts hold the last {} {} of the quota of {}",
-                       held.*part, unit, QuotaName(id));
+  return Status::Error(ErrorCode::kBusy,
+                       "mounts have reserved the remaining {} {} of the quota of {}", held.*part,
+                       unit, QuotaName(id));
 }
 
 bool Standing::UpdateGraces(const v1::Time& now) {

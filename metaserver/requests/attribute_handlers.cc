@@ -73,7 +73,8 @@ void HandleCommitAccessTimes(
     const HandlerParts& parts,
     const PendingRequest<v1::CommitAccessTimesRequest, v1::CommitAccessTimesResponse>& call) {
   if (call.request().accesses_size() > kMaxAccessTimes) {
-    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} access times, at most {}",
+    return call.Fail(Status::Error(ErrorCode::kTooLarge,
+                                   "too many access times in one request: {} (limit {})",
                                    call.request().accesses_size(), kMaxAccessTimes));
   }
   v1::Command command = CommandOf(call.request());

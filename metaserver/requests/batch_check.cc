@@ -52,12 +52,12 @@ class BatchCheck::Run {
 
  private:
   static Status Broken(std::string_view rule) {
-    return Status::Error(ErrorCode::kInternal, "a change of a confined mount {}", rule);
+    return Status::Error(ErrorCode::kInternal, "a change from a restricted mount {}", rule);
   }
 
   Status CheckCommand(const v1::QueuedChange& change) {
     if (change.command().empty()) return OkStatus();
-    if (!command_.ParseFromString(change.command())) return Broken("does not parse");
+    if (!command_.ParseFromString(change.command())) return Broken("cannot be parsed");
     if (!CheckTime(command_.time()).ok()) return Broken("has no valid time");
     bool is_own = true;
     const auto check = [&](const auto& request) {
@@ -76,7 +76,7 @@ class BatchCheck::Run {
     // No mount queues these, and the end of its session would not undo them.
     if (MakesUnnamed(command_.create()) ||
         (command_.has_lock() && (command_.lock().wait() || !HasOwnId(command_.lock())))) {
-      return Broken("is one that only the leader makes");
+      return Broken("is reserved for the leader");
     }
     if (command_.has_commit_write() && !command_.commit_write().clear_set_id() &&
         !TellsOnlyOfReading(command_.commit_write()) && !KeepsSetId(principal_.confinement())) {
@@ -90,7 +90,9 @@ class BatchCheck::Run {
     if (targets.inode != InodeId()) RETURN_IF_ERROR(CheckCovered(targets.inode));
     if (!MakesInode(command_)) return OkStatus();
     // The id itself is checked when the batch is applied, against the ranges of the session.
-    if (command_.layout_seed() != MixBits(command_.new_inode())) return Broken("chooses its disks");
+    if (command_.layout_seed() != MixBits(command_.new_inode())) {
+      return Broken("specifies its own data placement");
+    }
     const bool is_file = command_.has_create() || S_ISREG(command_.make_node().mode());
     checked_.inodes.emplace(InodeId(command_.new_inode()), is_file);
     if (command_.has_layout_generation()) chosen_layouts_.emplace_back(command_.new_inode());
@@ -119,7 +121,9 @@ class BatchCheck::Run {
         ASSIGN_OR_RETURN(auto row, LoadRow<v1::Pool>(txn, schema::PoolKey(PoolId(layout.pool()))));
         pool = std::move(row).value_or(v1::Pool());
       }
-      if (layout.generation() > pool.generation()) return Broken("chooses its disks");
+      if (layout.generation() > pool.generation()) {
+        return Broken("specifies its own data placement");
+      }
     }
     return OkStatus();
   }
@@ -134,7 +138,8 @@ class BatchCheck::Run {
 
   Status CheckCovered(InodeId inode) {
     ASSIGN_OR_RETURN(const bool is_covered, Cover(inode));
-    return is_covered ? OkStatus() : Broken(fmt::format("touches inode {}, which it lacks", inode));
+    return is_covered ? OkStatus()
+                      : Broken(fmt::format("modifies inode {} without a delegation", inode));
   }
 
   Result<bool> Cover(InodeId inode) {
@@ -204,7 +209,7 @@ Result<CheckedBatch> BatchCheck::Begin(const Principal& principal, const v1::Com
   {
     absl::MutexLock lock(&mu_);
     if (!under_way_.insert(session).second) {
-      return Fail(ErrorCode::kUnavailable, "session {} has another batch under way", session);
+      return Fail(ErrorCode::kUnavailable, "session {} has another batch in progress", session);
     }
   }
   const std::unique_ptr<ReadView> view = state_.View();

@@ -82,7 +82,9 @@ void HandleCloneFile(const HandlerParts& parts, const CloneFileCall& call) {
   const v1::CloneFileRequest& request = call.request();
   const SessionId session = call.session();
   const InodeId target(request.inode());
-  if (session == SessionId()) return call.Fail({ErrorCode::kInvalidArgument, "no session"});
+  if (session == SessionId()) {
+    return call.Fail({ErrorCode::kInvalidArgument, "the request requires a session"});
+  }
   Status status = parts.authorizer.CheckWriter(call.principal(), session, target, request.token());
   if (status.ok()) {
     status = parts.authorizer.CheckReader(call.principal(), session, InodeId(request.source()),

@@ -47,7 +47,7 @@ class PlacementGroups {
   virtual Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest& request) const = 0;
   // Says which layout the inode has, and which groups hold its chunks.
   virtual Status Locate(InodeId /*inode*/, v1::WhereResponse& /*where*/) const {
-    return {ErrorCode::kUnimplemented, "there is no map"};
+    return {ErrorCode::kUnimplemented, "no cluster map is available"};
   }
 };
 

@@ -21,10 +21,13 @@ constexpr int kMaxTokensPerCommit = 4096;
 constexpr uint32_t kMaxDelegatedIds = 65536;
 
 Status CheckBatchLimits(const v1::CommitChangesRequest& request) {
-  if (request.id().session() == 0) return Status(ErrorCode::kInvalidArgument, "no session");
+  if (request.id().session() == 0) {
+    return Status(ErrorCode::kInvalidArgument, "the request requires a session");
+  }
   if (request.tokens_for_size() > kMaxTokensPerCommit ||
       request.reserve_inodes() > kMaxDelegatedIds) {
-    return Status::Error(ErrorCode::kTooLarge, "{} tokens and {} inode ids",
+    return Status::Error(ErrorCode::kTooLarge,
+                         "too many tokens ({}) or inode ids ({}) in one request",
                          request.tokens_for_size(), request.reserve_inodes());
   }
   return OkStatus();
@@ -61,7 +64,7 @@ void NoteCommittedBatch(const HandlerParts& parts, const BatchCall& call,
                         const v1::Outcome& outcome, const CheckedBatch* checked) {
   const SessionId session = call.session();
   if (outcome.differing_inode() != 0) {
-    LOG_ERROR("a mount computed another outcome than this metaserver session={} inode={}", session,
+    LOG_ERROR("mount and metaserver computed different outcomes session={} inode={}", session,
               outcome.differing_inode());
   }
   for (const v1::QueuedChange& change : call.request().changes()) {
@@ -113,7 +116,7 @@ void ReplyToBatch(const HandlerParts& parts, const BatchCall& call, const Batch&
 // session makes it forget that state and report the loss.
 void FailBatch(const HandlerParts& parts, const BatchCall& call, const Status& cause) {
   if (cause.code() != ErrorCode::kInternal) return call.Fail(cause);
-  LOG_ERROR("changes of a mount cannot be applied, its session ends session={} cause=\"{}\"",
+  LOG_ERROR("cannot apply the changes of a mount, closing its session session={} cause=\"{}\"",
             call.session(), cause);
   parts.keeper.ShutOut(call.session(), [call](const Status& status) {
     call.Fail(status.ok() ? Status::Error(ErrorCode::kUnknownSession, "session {}", call.session())
@@ -137,7 +140,9 @@ void ProposeBatch(const HandlerParts& parts, const BatchCall& call, Batch batch)
     if (!is_retry &&
         parts.sessions.AddUninvitedBytes(call.session(), bytes) > 3 * kMaxQueuedBytes) {
       parts.batches.End(call.session());
-      return FailBatch(parts, call, {ErrorCode::kInternal, "it goes on without a delegation"});
+      return FailBatch(
+          parts, call,
+          {ErrorCode::kInternal, "the mount keeps sending changes without a delegation"});
     }
   }
   auto reply = [&parts, call, batch = std::move(batch)](const Result<v1::Outcome>& outcome) {

@@ -107,7 +107,8 @@ Result<v1::Attributes> EntryReplies::AttributesOf(const ReadView& view, const Pr
 }
 
 Status AnotherRequest(const v1::RequestId& id) {
-  return Status::Error(ErrorCode::kInvalidArgument, "request {} of session {} was another one",
+  return Status::Error(ErrorCode::kInvalidArgument,
+                       "request number {} of session {} was already used for a different request",
                        id.sequence(), id.session());
 }
 

@@ -41,7 +41,7 @@ Result<v1::GetUsageResponse> ReadUsageOfSnapshot(const ReadView& view,
   const bool has_owners = request.parts() != v1::GetUsageRequest::NONE &&
                           request.parts() != v1::GetUsageRequest::SUBDIRECTORIES;
   if (SlotOf(InodeId(top.parent())) != kListingSlot || has_owners) {
-    return Fail(ErrorCode::kNotSupported, "only the total of a whole snapshot is known");
+    return Fail(ErrorCode::kNotSupported, "usage totals are available only for a whole snapshot");
   }
   ASSIGN_OR_RETURN(const v1::SnapshotRow snapshot,
                    LoadShownSnapshot(view, LiveInodeOf(inode), top.name()));

@@ -55,7 +55,7 @@ Result<ClonePlace> FollowClonePath(const ReadView& view, const v1::CloneRequest&
     RETURN_IF_ERROR(CheckName(name));
     if (!place.inode || !IsDirectory(*place.inode)) {
       return Fail(place.inode ? ErrorCode::kNotDirectory : ErrorCode::kNotFound,
-                  "there is no directory {}", Printable(place.name));
+                  "directory {} does not exist", Printable(place.name));
     }
     RETURN_IF_ERROR(CheckAccess(place.inode->attributes(), request.caller(), kMayExecute));
     if (HasUnknownBarriers(request.barriers()) && IsLiveSubdirectory(place))
@@ -64,7 +64,7 @@ Result<ClonePlace> FollowClonePath(const ReadView& view, const v1::CloneRequest&
     ASSIGN_OR_RETURN(const auto entry, FindEntry(view, place.directory, name));
     if (!entry) continue;
     if (std::ranges::count(request.barriers(), entry->inode()) > 0) {
-      return Fail(ErrorCode::kCrossDevice, "another mount lies on {}", Printable(name));
+      return Fail(ErrorCode::kCrossDevice, "{} is another mount point", Printable(name));
     }
     ASSIGN_OR_RETURN(place.inode, LoadInode(view, passed.emplace_back(entry->inode())));
   }
@@ -85,7 +85,7 @@ Status CheckNoMountBelow(const ReadView& view, const v1::CloneRequest& request,
     const InodeId covered = InodeInSlot(SlotOf(top), LiveInodeOf(InodeId(barrier)));
     ASSIGN_OR_RETURN(const bool is_below, LiesInTree(view, covered, top));
     if (!is_below || covered == top) continue;
-    return Status::Error(ErrorCode::kCrossDevice, "another mount lies below {}",
+    return Status::Error(ErrorCode::kCrossDevice, "{} contains another mount point",
                          place.name.empty() ? "the directory" : Printable(place.name));
   }
   return OkStatus();
@@ -107,7 +107,7 @@ bool IsOriginalPlace(const ReadView& view, const ClonePlace& source, const Clone
 Status SetCloneTarget(const ReadView& view, const ClonePlace& target, v1::TreeJobOrder& order) {
   const InodeId old(target.inode ? target.inode->attributes().inode() : 0);
   if (IsInSnapshot(target.directory) || IsInSnapshot(old)) {
-    return {ErrorCode::kReadOnly, "the target lies in a snapshot"};
+    return {ErrorCode::kReadOnly, "the target is in a snapshot"};
   }
   const bool has_name = target.directory != InodeId();
   if (!has_name && !order.replaces()) return {ErrorCode::kExists, "the target exists"};
@@ -134,14 +134,14 @@ Result<v1::TreeJobOrder> OrderOfClone(const ReadView& view, const v1::CloneReque
   const std::string& source_path = without_entries ? request.directory_source() : request.source();
   ASSIGN_OR_RETURN(const auto source, FollowClonePath(view, request, source_path, passed));
   ASSIGN_OR_RETURN(const auto target, FollowClonePath(view, request, request.target(), passed));
-  if (!source.inode) return Fail(ErrorCode::kNotFound, "there is no {}", Printable(source.name));
+  if (!source.inode) return Fail(ErrorCode::kNotFound, "{} does not exist", Printable(source.name));
   const v1::Attributes& attributes = source.inode->attributes();
   const InodeId inode(attributes.inode());
   if (SlotOf(inode) == kListingSlot) {
-    return Fail(ErrorCode::kInvalidArgument, "name one of the snapshots in {}", kSnapshotsName);
+    return Fail(ErrorCode::kInvalidArgument, "specify one of the snapshots in {}", kSnapshotsName);
   }
   if (request.is_restore() ? !IsInSnapshot(inode) : request.replaces()) {
-    return Fail(ErrorCode::kInvalidArgument, "the source lies in no snapshot");
+    return Fail(ErrorCode::kInvalidArgument, "the source is not in a snapshot");
   }
   RETURN_IF_ERROR(CheckNoMountBelow(view, request, source));
   if (request.replaces()) RETURN_IF_ERROR(CheckNoMountBelow(view, request, target));
@@ -255,7 +255,7 @@ void HandleCancelTreeJob(const HandlerParts& parts,
   const Result<v1::TreeJobRecord> job = LoadTreeJob(*parts.state.View(), id);
   if (!job) return call.Fail(job.error());
   if (!SeesTreeJob(call.principal(), call.request().caller(), *job)) {
-    return call.Fail(Status::Error(ErrorCode::kNotFound, "there is no job {}", id));
+    return call.Fail(Status::Error(ErrorCode::kNotFound, "job {} does not exist", id));
   }
   parts.tree_jobs.Cancel(id, ReplyWithJob(parts, call));
 }

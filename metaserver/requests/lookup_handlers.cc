@@ -34,7 +34,7 @@ Result<FoundName> FindName(const ReadView& view, const v1::LookupRequest& reques
     ASSIGN_OR_RETURN(entry, FindEntry(inherited, parent_id, request.name()));
   }
   if (!entry && !request.may_be_absent()) {
-    return Fail(ErrorCode::kNotFound, "no such name in directory {}", parent_id);
+    return Fail(ErrorCode::kNotFound, "no such entry in directory {}", parent_id);
   }
   return FoundName{std::move(*parent.mutable_attributes()), InodeId(entry ? entry->inode() : 0),
                    inherits};
@@ -111,7 +111,7 @@ void HandleReadDirectory(
     const PendingRequest<v1::ReadDirectoryRequest, v1::ReadDirectoryResponse>& call) {
   const v1::ReadDirectoryRequest& request = call.request();
   if (request.cookie() >> 63 != 0) {
-    return call.Fail(Status(ErrorCode::kInvalidArgument, "a cookie of more than 63 bits"));
+    return call.Fail(Status(ErrorCode::kInvalidArgument, "the directory cookie exceeds 63 bits"));
   }
   const SessionId session = call.session();
   Result<v1::ReadDirectoryResponse> listed =
@@ -145,7 +145,7 @@ void HandleReadSymlink(
   Result<v1::InodeRecord> inode = LoadInode(*parts.state.View(), InodeId(call.request().inode()));
   if (!inode) return call.Fail(inode.error());
   if (!IsSymlink(*inode)) {
-    return call.Fail(Status::Error(ErrorCode::kInvalidArgument, "inode {} is no symbolic link",
+    return call.Fail(Status::Error(ErrorCode::kInvalidArgument, "inode {} is not a symbolic link",
                                    call.request().inode()));
   }
   v1::ReadSymlinkResponse response;

@@ -27,7 +27,7 @@ constexpr std::array<std::pair<v1::MountLoss::Cause, std::string_view>, 5> kLoss
     {v1::MountLoss::CAUSE_NO_SPACE, "a disk was full"},
     {v1::MountLoss::CAUSE_SESSION_LOST, "it lost its session"},
     {v1::MountLoss::CAUSE_POWER_LOST, "all copies lost power before a sync"},
-    {v1::MountLoss::CAUSE_UNMOUNTED, "it ended while servers were away"},
+    {v1::MountLoss::CAUSE_UNMOUNTED, "it was unmounted while servers were unreachable"},
     {v1::MountLoss::CAUSE_REFUSED, "a server refused them"},
 }};
 

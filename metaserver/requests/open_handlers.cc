@@ -59,14 +59,16 @@ void OpenSettled(const HandlerParts& parts, const v1::OpenRequest& request,
   }
 
   const auto again = [&parts, request, done] { OpenInode(parts, request, done); };
-  const auto stale = [done] { done(Fail(ErrorCode::kStaleHandle, "a restore has replaced it")); };
+  const auto stale = [done] {
+    done(Fail(ErrorCode::kStaleHandle, "the file was replaced by a restore"));
+  };
   switch (parts.sessions.RegisterOpen(session, id, again, stale)) {
     case SessionTable::OpenResult::kRegistered:
       break;
     case SessionTable::OpenResult::kDeferred:
       return;
     case SessionTable::OpenResult::kTooMany:
-      return done(Fail(ErrorCode::kBusy, "the session holds too many files open"));
+      return done(Fail(ErrorCode::kBusy, "the session has too many open files"));
     case SessionTable::OpenResult::kUnknownSession:
       return done(Fail(ErrorCode::kUnknownSession, "the session has ended"));
   }
@@ -95,8 +97,10 @@ void OpenInode(const HandlerParts& parts, const v1::OpenRequest& request,
     // The caller may have given up by now. A mount that still waits sends the request again.
     constexpr int64_t kMaxTruncationDelaySeconds = 15;
     const int64_t waited = parts.state.Now().seconds() - began;
-    if ((request.flags() & O_TRUNC) != 0 && waited > kMaxTruncationDelaySeconds)
-      return done(Fail(ErrorCode::kUnavailable, "the writer of the file was slow to answer"));
+    if ((request.flags() & O_TRUNC) != 0 && waited > kMaxTruncationDelaySeconds) {
+      return done(Fail(ErrorCode::kUnavailable,
+                       "the mount that is writing the file did not respond in time"));
+    }
     OpenSettled(parts, request, done);
   };
   parts.leases.AskWriter(session, inode, /*settle=*/true, settled);
@@ -132,12 +136,12 @@ Result<InodeId> FindExisting(const ReadView& view, const v1::CreateRequest& requ
   if (!entry) return InodeId();
   ASSIGN_OR_RETURN(const v1::InodeRecord parent, LoadDirectory(view, InodeId(request.parent())));
   RETURN_IF_ERROR(CheckAccess(parent.attributes(), request.caller(), kMayExecute));
-  if ((request.flags() & O_EXCL) != 0) return Fail(ErrorCode::kExists, "the name is taken");
+  if ((request.flags() & O_EXCL) != 0) return Fail(ErrorCode::kExists, "the name already exists");
   ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(view, InodeId(entry->inode())));
   if (IsDirectory(inode)) return Fail(ErrorCode::kIsDirectory, "inode {}", entry->inode());
   // The kernel took the name for free. It has to follow a link, and to open a pipe itself.
   if (!IsRegularFile(inode)) {
-    return Fail(ErrorCode::kStaleHandle, "look the name up again: inode {}", entry->inode());
+    return Fail(ErrorCode::kStaleHandle, "inode {} must be looked up again", entry->inode());
   }
   return InodeId(entry->inode());
 }
@@ -215,7 +219,7 @@ void CloseFiles(const HandlerParts& parts, const CloseCall& call, uint64_t opens
   const auto finish_one = [call, releases] {
     if (releases->left.fetch_sub(1) != 1) return;
     if (!releases->have_failed) return call.Reply({});
-    call.Fail(Status(ErrorCode::kUnavailable, "not released, retry"));
+    call.Fail(Status(ErrorCode::kUnavailable, "the file could not be released; try again"));
   };
   for (const uint64_t id : call.request().inodes()) {
     const InodeId inode(id);
@@ -237,7 +241,7 @@ void CloseFiles(const HandlerParts& parts, const CloseCall& call, uint64_t opens
 
 void EndLocksOfOwner(const HandlerParts& parts, const CloseCall& call) {
   if (call.session() == SessionId()) {
-    return call.Fail(Status(ErrorCode::kInvalidArgument, "a lock belongs to a session"));
+    return call.Fail(Status(ErrorCode::kInvalidArgument, "a lock requires a session"));
   }
   v1::Command command;
   command.mutable_break_lock()->set_session(call.session().value);
@@ -252,7 +256,8 @@ void HandleClose(const HandlerParts& parts, const CloseCall& call) {
   const v1::CloseRequest& request = call.request();
   if (request.lock_owner() != 0) return EndLocksOfOwner(parts, call);
   if (request.extended_size() > kMostEnds) {
-    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} ends, at most {}",
+    return call.Fail(Status::Error(ErrorCode::kTooLarge,
+                                   "too many extended files in one request: {} (limit {})",
                                    request.extended_size(), kMostEnds));
   }
   const Status registered = parts.tokens.RegisterOpened(call.principal(), request);
@@ -261,7 +266,9 @@ void HandleClose(const HandlerParts& parts, const CloseCall& call) {
   const uint64_t opens = parts.sessions.Opens();
   if (request.extended().empty()) return CloseFiles(parts, call, opens);
   if (request.end_id().session() != request.session()) {
-    return call.Fail(Status(ErrorCode::kInvalidArgument, "an end without a number"));
+    return call.Fail(
+        Status(ErrorCode::kInvalidArgument,
+               "the request reports extended files without a request id of its session"));
   }
   v1::Command command;
   v1::EndExtendCommand& end = *command.mutable_end_extend();

@@ -45,7 +45,7 @@ void OrphanRelease::ReleaseOrphansOf(SessionId session) {
     return true;
   };
   const Status status = state_.View()->Scan(schema::kOrphanPrefix, schema::kOrphanPrefix, collect);
-  if (!status.ok()) LOG_WARN("orphans cannot be read error={}", status);
+  if (!status.ok()) LOG_WARN("cannot read orphaned inodes error={}", status);
   for (const InodeId orphan : orphans) ReleaseStrangers(orphan);
 }
 

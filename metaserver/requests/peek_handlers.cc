@@ -52,7 +52,9 @@ Status PeekAtName(const HandlerParts& parts, const PeekCall& call, const ReadVie
   const v1::PeekRequest& request = call.request();
   const v1::Attributes& directory = response.entry().attributes();
   RETURN_IF_ERROR(CheckName(request.name()));
-  if (!S_ISDIR(directory.mode())) return {ErrorCode::kNotDirectory, "it has no entries"};
+  if (!S_ISDIR(directory.mode())) {
+    return {ErrorCode::kNotDirectory, "the parent is not a directory"};
+  }
   RETURN_IF_ERROR(CheckAccess(directory, request.caller(), kMayExecute));
   ASSIGN_OR_RETURN(const auto entry, FindEntry(view, InodeId(request.inode()), request.name()));
   if (!entry) return OkStatus();
@@ -65,7 +67,7 @@ Status PeekAtListing(const HandlerParts& parts, const PeekCall& call, const Read
                      v1::PeekResponse& response) {
   const v1::PeekRequest& request = call.request();
   if (request.listing().cookie() >> 63 != 0) {
-    return {ErrorCode::kInvalidArgument, "a cookie of more than 63 bits"};
+    return {ErrorCode::kInvalidArgument, "the directory cookie exceeds 63 bits"};
   }
   v1::ReadDirectoryRequest list;
   *list.mutable_caller() = request.caller();
@@ -119,7 +121,7 @@ Status CheckReader(const HandlerParts& parts, const PeekCall& call, const ReadVi
                       (!user || (row->has_user() && row->user() == *user));
   if (is_own) return OkStatus();
   return Status::Error(parts.state.Serves() ? ErrorCode::kUnknownSession : ErrorCode::kUnavailable,
-                       "session {} is not known here", reader);
+                       "session {} is unknown to this metaserver", reader);
 }
 
 Result<std::optional<v1::FrozenTree>> DescribeTree(const ReadView& view, InodeId top,
@@ -146,14 +148,16 @@ Status AddFrozenTrees(const ReadView& view, const v1::InodeRecord& inode,
 Status AddAge(const v1::PeekRequest& request, std::optional<BootTime> confirmed, BootTime now,
               v1::PeekResponse& response) {
   if (!request.has_max_age_ms()) return OkStatus();
-  if (!confirmed) return {ErrorCode::kUnavailable, "this metaserver has not heard a leader yet"};
+  if (!confirmed) {
+    return {ErrorCode::kUnavailable, "this metaserver has had no contact with a leader yet"};
+  }
   const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - *confirmed);
   if (age.count() > request.max_age_ms() || age > kOldestPeek) {
     return Status::Error(ErrorCode::kUnavailable, "this metaserver may be {} ms behind",
                          age.count());
   }
   if (response.index() < request.min_index()) {
-    return {ErrorCode::kUnavailable, "this metaserver is behind another that has answered"};
+    return {ErrorCode::kUnavailable, "this metaserver lags behind one that answered earlier"};
   }
   response.set_age_ms(static_cast<uint32_t>(age.count()));
   return OkStatus();
@@ -169,7 +173,8 @@ Result<v1::PeekResponse> Peek(const HandlerParts& parts, const PeekCall& call) {
   const BootTime quiet_since = freshness.QuietSince(state.applied_index());
   const BootTime now = parts.sessions.clock().Now();
   if (!request.has_max_age_ms() && confirmed && now - *confirmed > 2 * kOldestPeek) {
-    return Fail(ErrorCode::kUnavailable, "this metaserver has heard no leader for hours");
+    return Fail(ErrorCode::kUnavailable,
+                "this metaserver has had no contact with a leader for hours");
   }
   v1::PeekResponse response;
   response.set_index(state.applied_index());
@@ -211,7 +216,8 @@ void HandlePeek(const HandlerParts& parts, const PeekCall& call) {
 // The gate lets the reply out only if this metaserver still leads after the view (rules M6, F2).
 Result<v1::ConfirmResponse> Confirm(const ReadView& view, const v1::ConfirmRequest& request) {
   if (request.tops_size() > kMostPromises) {
-    return Fail(ErrorCode::kTooLarge, "{} trees, at most {}", request.tops_size(), kMostPromises);
+    return Fail(ErrorCode::kTooLarge, "too many trees in one request: {} (limit {})",
+                request.tops_size(), kMostPromises);
   }
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   RETURN_IF_ERROR(CheckHasTransactions(state));

@@ -12,14 +12,14 @@ Status FinalOnlyOnLeader(const ReplicatedState& state, const Status& refusal) {
   const bool may_pass = code == ErrorCode::kNotFound || code == ErrorCode::kAccessDenied ||
                         code == ErrorCode::kNotSupported;
   if (!may_pass || state.Serves()) return refusal;
-  return Status::Error(ErrorCode::kUnavailable, "{}, as far as this follower knows: ask the leader",
+  return Status::Error(ErrorCode::kUnavailable, "{} (reported by a follower; retry on the leader)",
                        refusal.message());
 }
 
 Status RequestPipeline::Parse(const ServerCall& call, google::protobuf::Message& request) {
   const std::string_view body = call.body();
   if (request.ParseFromArray(body.data(), static_cast<int>(body.size()))) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "the request does not parse as {}",
+  return Status::Error(ErrorCode::kInvalidArgument, "cannot parse the request as {}",
                        request.GetTypeName());
 }
 

@@ -126,7 +126,7 @@ Result<Principal> RequestPipeline::Authorize(const HandlerParts& parts, const Pe
           (code == ErrorCode::kReadOnly || code == ErrorCode::kUnknownSession)) {
         return principal;
       }
-      return Fail(ErrorCode::kNotFound, "there is no {} that this client may see",
+      return Fail(ErrorCode::kNotFound, "{} does not exist or is not visible to this client",
                   Printable(request.path(), 4096));
     }
   }

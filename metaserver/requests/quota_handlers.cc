@@ -16,7 +16,9 @@ namespace {
 
 Result<v1::FindQuotasResponse> FindQuotas(const ReadView& view,
                                           const v1::FindQuotasRequest& request) {
-  if (request.owners_size() > 2) return Fail(ErrorCode::kTooLarge, "more than two owners");
+  if (request.owners_size() > 2) {
+    return Fail(ErrorCode::kTooLarge, "the request lists more than two owners");
+  }
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
   ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(view, InodeId(request.inode())));
   ASSIGN_OR_RETURN(const std::vector<QuotaAbove> above, FindQuotasAbove(view, PlaceOf(inode)));
@@ -60,7 +62,7 @@ Status KeepWhatItCouldFill(const HandlerParts& parts, const Principal& principal
   if (!principal.ActsAs(inode.attributes().uid()) &&
       !principal.May(inode.attributes(), kMayWrite) &&
       parts.leases.ModeOf(session, id) != v1::LEASE_WRITE && !parts.leases.Shares(session, id)) {
-    return Status::Error(ErrorCode::kWouldBlock, "no lease to write inode {}", id);
+    return Status::Error(ErrorCode::kWouldBlock, "the session has no write lease on inode {}", id);
   }
   ASSIGN_OR_RETURN(const std::vector<QuotaAbove> above, FindQuotasAbove(*view, PlaceOf(inode)));
   auto& asked = *change.mutable_allowances();
@@ -143,7 +145,8 @@ void HandleAllowances(const HandlerParts& parts,
                       const PendingRequest<Request, v1::AllowancesResponse>& call) {
   const Request& request = call.request();
   if (request.allowances_size() > kMaxAllowancesPerRequest) {
-    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} allowances, at most {}",
+    return call.Fail(Status::Error(ErrorCode::kTooLarge,
+                                   "too many quota reservations in one request: {} (limit {})",
                                    request.allowances_size(), kMaxAllowancesPerRequest));
   }
   v1::Command command;

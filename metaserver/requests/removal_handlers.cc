@@ -51,7 +51,9 @@ void ProposeRemoval(const HandlerParts& parts, SessionId session, const RemovalT
                     v1::Command command, LeaseTable::Change change, const RemovedDone& done) {
   // The holders are known for this term only.
   command.set_only_in_term(parts.state.ServingTerm().value);
-  if (command.only_in_term() == 0) return done(Fail(ErrorCode::kNotLeader, "not leading"));
+  if (command.only_in_term() == 0) {
+    return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+  }
   const InodeId victim = targets.victim;
   command.set_expected_victim(victim.value);
   for (SessionId holder : parts.leases.PresumedHolders(victim)) command.add_holders(holder.value);
@@ -90,7 +92,9 @@ void RecallForRemoval(const HandlerParts& parts, SessionId session, v1::Command 
         }
         // Another inode has come under one of the names while the leases were recalled.
         change.reset();
-        if (tries_left == 0) return done(Fail(ErrorCode::kBusy, "the name keeps changing"));
+        if (tries_left == 0) {
+          return done(Fail(ErrorCode::kBusy, "the directory entry keeps changing"));
+        }
         RecallForRemoval(parts, session, std::move(command), tries_left - 1, done);
       },
       [done](Status cause) { done(Fail(std::move(cause))); });

@@ -60,7 +60,7 @@ void FinishOpenSession(const HandlerParts& parts, const OpenSessionCall& call, S
 void HandleOpenSession(const HandlerParts& parts, const OpenSessionCall& call) {
   const v1::OpenSessionRequest& request = call.request();
   if (static_cast<size_t>(request.open_inodes_size()) > kMaxOpenFiles) {
-    return call.Fail(Status(ErrorCode::kTooLarge, "a session with too many open files"));
+    return call.Fail(Status(ErrorCode::kTooLarge, "the session has too many open files"));
   }
   v1::Command command;
   v1::OpenSessionCommand& open = *command.mutable_open_session();
@@ -164,7 +164,8 @@ void HandleListen(const HandlerParts& parts, const ListenCall& call) {
   const v1::ListenRequest& request = call.request();
   const SessionId session = call.session();
   if (request.evicted_size() > kMostEvicted) {
-    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} leases given back, at most {}",
+    return call.Fail(Status::Error(ErrorCode::kTooLarge,
+                                   "too many returned leases in one request: {} (limit {})",
                                    request.evicted_size(), kMostEvicted));
   }
   for (const v1::RecallAnswer& answer : request.answers()) {

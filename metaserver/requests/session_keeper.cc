@@ -106,7 +106,7 @@ void SessionKeeper::OnLeadership(Term term) {
   if (term == Term()) return leases_.Abandon();
   // A store that cannot be read has stopped the process before this.
   const Status restored = sessions_.Restore(*state_.View());
-  if (!restored.ok()) LOG_ERROR("sessions not known error={}", restored);
+  if (!restored.ok()) LOG_ERROR("cannot load sessions error={}", restored);
   RestoreLeases(term);
 }
 
@@ -120,7 +120,7 @@ void SessionKeeper::RestoreLeases(Term term) {
   }
   auto delegated = LoadDelegated(*view);
   if (status.ok() && !delegated) status = delegated.error();
-  if (!status.ok()) LOG_ERROR("leases not known error={}", status);
+  if (!status.ok()) LOG_ERROR("cannot load leases error={}", status);
   if (!delegated) delegated = EarlierDelegations();
   leases_.Restore(term, earlier.readers, earlier.writers, delegated->inodes, earlier.sharers);
   for (const SessionId session : delegated->with_unlisted_files) {
@@ -146,7 +146,7 @@ void SessionKeeper::ShutOut(SessionId session, std::function<void(const Status&)
 void SessionKeeper::CloseSilent(SessionId session) {
   ShutOut(session, [this, session](const Status& status) {
     if (!status.ok()) return sessions_.KeepAfterAll(session);
-    LOG_WARN("session was silent and is closed session={}", session);
+    LOG_WARN("unresponsive session closed session={}", session);
   });
 }
 

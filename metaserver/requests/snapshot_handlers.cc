@@ -69,8 +69,8 @@ template <typename Call, typename Made>
 Status CheckNotOfAdministrator(const ReadView& view, const Call& call, const Made& made) {
   if (made.uid() != 0 || made.is_restricted() || !IsRestrictedRoot(view, call)) return OkStatus();
   return {ErrorCode::kPermission,
-          "it belongs to the administrator, so root cannot change it through an export or without "
-          "its capabilities"};
+          "the snapshot or schedule belongs to the administrator; root cannot change it through an "
+          "export or with reduced capabilities"};
 }
 
 void HandleCreateSnapshot(const HandlerParts& parts, const CreateSnapshotCall& call) {
@@ -137,8 +137,9 @@ Result<v1::SnapshotRow> FindSnapshotToRemove(const ReadView& view, const RemoveS
   RETURN_IF_ERROR(CheckNotOfAdministrator(view, call, snapshot.origin()));
   const uint32_t taker = snapshot.origin().uid();
   if (IsRoot(request.caller()) || request.caller().uid() == taker) return snapshot;
-  return Fail(ErrorCode::kPermission, "user {} has taken {}, and only that user or root removes it",
-              taker, Printable(request.name()));
+  return Fail(ErrorCode::kPermission,
+              "user {} created snapshot {}; only that user or root can remove it", taker,
+              Printable(request.name()));
 }
 
 void HandleRemoveSnapshot(const HandlerParts& parts, const RemoveSnapshotCall& call) {
@@ -150,7 +151,9 @@ void HandleRemoveSnapshot(const HandlerParts& parts, const RemoveSnapshotCall& c
     });
   }
   RemovalMeter* meter = parts.snapshots.removal_meter();
-  if (meter == nullptr) return call.Fail({ErrorCode::kNotSupported, "no disk can be asked"});
+  if (meter == nullptr) {
+    return call.Fail({ErrorCode::kNotSupported, "this metaserver cannot query disks"});
+  }
   meter->Measure(*snapshot, call.request().cursor(),
                  [call](const auto& page) { call.Finish(page); });
 }
@@ -199,7 +202,7 @@ Status CheckScheduleRequest(const ReadView& view, const ScheduleCall& call) {
   if (before) RETURN_IF_ERROR(CheckNotOfAdministrator(view, call, *before));
   if (before && !IsRoot(request.caller()) && uid != before->uid()) {
     return Status::Error(ErrorCode::kPermission,
-                         "user {} has set the schedule, and only that user or root changes it",
+                         "user {} set the schedule; only that user or root can change it",
                          before->uid());
   }
   if (before && !request.has_schedule()) return OkStatus();
@@ -214,7 +217,7 @@ Status CheckScheduleRequest(const ReadView& view, const ScheduleCall& call) {
       request.schedule().every_seconds() >= kLeastSecondsOfUsers) {
     return OkStatus();
   }
-  return {ErrorCode::kPermission, "only root schedules snapshots less than a minute apart"};
+  return {ErrorCode::kPermission, "only root can schedule snapshots less than a minute apart"};
 }
 
 // Fills in what the leader decides.

@@ -43,12 +43,13 @@ void TokenGrants::AddReadToken(const Principal& principal, SessionId session,
 Status TokenGrants::RegisterOpened(const Principal& principal, const v1::CloseRequest& request) {
   if (request.opened().empty()) return OkStatus();
   if (principal.is_local_user()) {
-    return Status::Error(ErrorCode::kPermission, "user {} opens nothing under lease",
+    return Status::Error(ErrorCode::kPermission, "user {} may not open files under a lease",
                          principal.user().uid());
   }
   if (request.opened_size() > kMostTokens) {
-    return Status::Error(ErrorCode::kTooLarge, "{} opened files, at most {}", request.opened_size(),
-                         kMostTokens);
+    return Status::Error(ErrorCode::kTooLarge,
+                         "too many opened files in one request: {} (limit {})",
+                         request.opened_size(), kMostTokens);
   }
   const SessionId session(request.session());
   size_t refused = 0;

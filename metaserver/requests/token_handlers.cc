@@ -110,7 +110,8 @@ void PrepareAndReply(const HandlerParts& parts, const RenewCall& call,
 
 void HandleRenewTokens(const HandlerParts& parts, const RenewCall& call) {
   if (call.request().tokens_size() > kMostTokens) {
-    return call.Fail(Status::Error(ErrorCode::kTooLarge, "{} tokens, at most {}",
+    return call.Fail(Status::Error(ErrorCode::kTooLarge,
+                                   "too many tokens in one request: {} (limit {})",
                                    call.request().tokens_size(), kMostTokens));
   }
   const v1::RenewTokensResponse response = RenewAll(parts, call);

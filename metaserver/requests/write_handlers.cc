@@ -24,8 +24,8 @@ Status CheckWriteRange(const v1::ExtendRequest& request) {
   const v1::WriteRange& range = request.range();
   const bool fits = range.end() <= static_cast<uint64_t>(std::numeric_limits<int64_t>::max());
   if (range.begin() < range.end() && fits && !request.has_chunks()) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "bytes {} to {} of inode {}", range.begin(),
-                       range.end(), request.inode());
+  return Status::Error(ErrorCode::kInvalidArgument, "invalid byte range {} to {} of inode {}",
+                       range.begin(), range.end(), request.inode());
 }
 
 bool ClusterAllowsRanges(const ReadView& view) {

@@ -265,7 +265,7 @@ void LeaseTable::RefuseStuckChanges(SessionId holder) {
   for (const OperationPointer& operation : stuck) {
     if (!Cancel(operation)) continue;
     operation->refuse(Status::Error(ErrorCode::kUnavailable,
-                                    "session {} cannot store its writes to the file", holder));
+                                    "session {} cannot flush its writes to the file", holder));
   }
 }
 

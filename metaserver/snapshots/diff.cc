@@ -264,11 +264,11 @@ class Differ {
 
 Result<v1::DiffSnapshotsResponse> DiffSnapshots(const ReadView& view, const DiffPage& page) {
   if (page.to != nullptr && page.to->era() < page.from.era()) {
-    return Fail(ErrorCode::kInvalidArgument, "the older snapshot must be named first");
+    return Fail(ErrorCode::kInvalidArgument, "specify the older snapshot first");
   }
   v1::DiffCursor cursor;
   if (!cursor.ParseFromString(std::string(page.cursor))) {
-    return Fail(ErrorCode::kInvalidArgument, "the cursor is not one that a reply has given");
+    return Fail(ErrorCode::kInvalidArgument, "invalid snapshot diff cursor");
   }
   return Differ(view, page, std::move(cursor)).Run();
 }

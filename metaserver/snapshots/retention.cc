@@ -66,8 +66,8 @@ Status CheckSchedule(const v1::SnapshotSchedule& schedule) {
   }
   RETURN_IF_ERROR(CheckCalendar(schedule));
   if (schedule.keep_size() > kMostKeepRules) {
-    return Status::Error(ErrorCode::kInvalidArgument, "a retention has at most {} parts",
-                         kMostKeepRules);
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "a retention policy can have at most {} rules", kMostKeepRules);
   }
   uint64_t kept = 0;
   for (const v1::SnapshotSchedule::Keep& keep : schedule.keep()) {
@@ -76,11 +76,14 @@ Status CheckSchedule(const v1::SnapshotSchedule& schedule) {
     }
     kept += keep.count();
   }
-  if (kept == 0) return {ErrorCode::kInvalidArgument, "the retention would keep no snapshot"};
+  if (kept == 0) {
+    return {ErrorCode::kInvalidArgument, "the retention policy would keep no snapshots"};
+  }
   // The next one is taken before any is pruned.
   if (kept < kMostSnapshotsOfDirectory) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "the retention keeps {} snapshots, at most {}",
-                       kept, kMostSnapshotsOfDirectory - 1);
+  return Status::Error(ErrorCode::kInvalidArgument,
+                       "the retention policy would keep {} snapshots, but the limit is {}", kept,
+                       kMostSnapshotsOfDirectory - 1);
 }
 
 std::string NameAfterTime(const v1::Time& time, const std::set<std::string>& taken) {

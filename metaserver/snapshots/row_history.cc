@@ -83,7 +83,7 @@ Result<RowHistory::Holders> RowHistory::HoldersOfDirectory(InodeId directory) {
   InodeId at = directory;
   while (at != InodeId() && !directories_.contains(at)) {
     if (unknown.size() > txn_.state().inode_count()) {
-      return Fail(ErrorCode::kCorruption, "directory {} lies below itself", directory);
+      return Fail(ErrorCode::kCorruption, "directory {} is its own ancestor", directory);
     }
     ASSIGN_OR_RETURN(auto record, LoadRow<v1::InodeRecord>(txn_, schema::InodeKey(at)));
     at = record ? DirectoryAbove(*record) : InodeId();

@@ -47,7 +47,7 @@ void Schedules::Load() {
   };
   const Status loaded =
       ScanRows<v1::SnapshotSchedule>(*parts_.state.View(), kSchedulePrefix, kSchedulePrefix, begin);
-  if (!loaded.ok()) LOG_ERROR("schedules of snapshots not known error={}", loaded);
+  if (!loaded.ok()) LOG_ERROR("cannot load snapshot schedules error={}", loaded);
 }
 
 void Schedules::NoteChange(InodeId directory) {

@@ -14,11 +14,11 @@ struct SnapshotParts {
   // Recalls and pauses count only in the term in which they were made.
   Status CheckLeadsIn(Term term) const {
     if (term != Term() && term == LeadingTerm()) return OkStatus();
-    return {ErrorCode::kUnavailable, "this metaserver has ceased to lead"};
+    return {ErrorCode::kUnavailable, "this metaserver is no longer the leader"};
   }
   Status CheckHasEras() const {
     if (eras != nullptr) return OkStatus();
-    return {ErrorCode::kNotSupported, "this metaserver knows no disks"};
+    return {ErrorCode::kNotSupported, "this metaserver cannot query disks"};
   }
 
   ReplicatedState& state;

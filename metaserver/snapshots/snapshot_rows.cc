@@ -122,13 +122,13 @@ InodeId RootOf(const v1::SnapshotRow& snapshot) {
 
 Status CheckSnapshotName(std::string_view name) {
   const auto refuse = [](std::string_view why) {
-    return Status::Error(ErrorCode::kInvalidArgument, "the name of a snapshot {}", why);
+    return Status::Error(ErrorCode::kInvalidArgument, "a snapshot name {}", why);
   };
   if (name.empty()) return refuse("must not be empty");
   if (name == "." || name == "..") return refuse("must not be '.' or '..'");
-  if (name.find('/') != std::string_view::npos) return refuse("must not have a slash");
-  if (name.find('\0') != std::string_view::npos) return refuse("must not have a byte 0");
-  return name.size() > kMaxNameBytes ? refuse("has at most 255 bytes") : OkStatus();
+  if (name.find('/') != std::string_view::npos) return refuse("must not contain a slash");
+  if (name.find('\0') != std::string_view::npos) return refuse("must not contain a NUL byte");
+  return name.size() > kMaxNameBytes ? refuse("must not exceed 255 bytes") : OkStatus();
 }
 
 // These rows are few, whatever the size of the tree.

@@ -23,7 +23,7 @@ Result<uint32_t> TakeSlot(MetadataTransaction& txn) {
   v1::Books& books = *txn.mutable_state().mutable_books();
   if (books.snapshot_count() >= kListingSlot - 1 ||
       IsInSnapshot(InodeId(txn.state().next_inode()))) {
-    return Fail(ErrorCode::kNoSpace, "the cluster has no numbers left for a further snapshot");
+    return Fail(ErrorCode::kNoSpace, "the cluster has run out of snapshot ids");
   }
   while (true) {
     books.set_last_snapshot_slot(books.last_snapshot_slot() % (kListingSlot - 1) + 1);
@@ -46,14 +46,14 @@ Result<bool> CheckSnapshotIsNew(const SnapshotStep& step, const MetadataTransact
     if (other.origin().name() != origin.name()) continue;
     if (other.origin().nonce() == origin.nonce()) return false;
     if (is_hidden) continue;
-    return Fail(ErrorCode::kExists, "the directory has a snapshot named {} already",
-                Printable(origin.name()));
+    return Fail(ErrorCode::kExists, "a snapshot named {} already exists", Printable(origin.name()));
   }
   if (!snapshots.empty() && snapshots.back().era() == txn.state().books().era()) {
-    return Fail(ErrorCode::kBusy, "the directory gets a snapshot in this era already");
+    return Fail(ErrorCode::kBusy, "the directory already has a snapshot in this snapshot epoch");
   }
   if (count < kMostSnapshotsOfDirectory) return true;
-  return Fail(ErrorCode::kNoSpace, "a directory has at most {} snapshots",
+  return Fail(ErrorCode::kNoSpace,
+              "the directory has reached the limit of {} snapshots: remove one first",
               kMostSnapshotsOfDirectory);
 }
 
@@ -200,7 +200,9 @@ Status RunStepOfSnapshot(const SnapshotStep& step, MetadataTransaction& txn) {
   const bool is_gone = !snapshot || snapshot->state() == v1::SnapshotRow::REMOVING;
   switch (step.kind()) {
     case v1::SnapshotCommand::FINISH:
-      if (!snapshot || is_gone) return {ErrorCode::kNotFound, "the snapshot was removed meanwhile"};
+      if (!snapshot || is_gone) {
+        return {ErrorCode::kNotFound, "the snapshot was removed during the operation"};
+      }
       return ChangeSnapshotState(*snapshot, v1::SnapshotRow::READY, txn);
     case v1::SnapshotCommand::REMOVE:
       if (!snapshot || is_gone) return OkStatus();
@@ -210,7 +212,7 @@ Status RunStepOfSnapshot(const SnapshotStep& step, MetadataTransaction& txn) {
     case v1::SnapshotCommand::COLLECT:
       return snapshot && is_gone ? CollectSnapshot(*snapshot, txn) : OkStatus();
     default:
-      return {ErrorCode::kUnimplemented, "a step of a snapshot that this version does not know"};
+      return {ErrorCode::kUnimplemented, "this version does not support the snapshot step"};
   }
 }
 

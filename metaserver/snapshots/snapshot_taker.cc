@@ -62,10 +62,10 @@ Status SnapshotTaker::Begin(InodeId directory, const v1::SnapshotOrigin& origin,
       return OkStatus();
     }
     // Recover() has not got to it yet.
-    if (IsRetryOf(origin, row)) return {ErrorCode::kUnavailable, "this leader has just begun"};
+    if (IsRetryOf(origin, row)) return {ErrorCode::kUnavailable, "the new leader is not ready yet"};
     if (IsShown(row) && origin.maker() != v1::SnapshotOrigin::JOB &&
         row.origin().name() == origin.name()) {
-      return Status::Error(ErrorCode::kExists, "there is a snapshot named {} already",
+      return Status::Error(ErrorCode::kExists, "a snapshot named {} already exists",
                            Printable(origin.name()));
     }
   }
@@ -173,7 +173,7 @@ WriteGate::Stage SnapshotTaker::StageUntilPassed() const {
 TaskLoop::Task SnapshotTaker::Recover() {
   const std::unique_ptr<ReadView> view = parts_.state.View();
   const auto unsettled = FindUnsettledSnapshots(*view, kMostRecoveredSnapshots);
-  if (!unsettled) LOG_ERROR("unfinished snapshots not known error={}", unsettled.error());
+  if (!unsettled) LOG_ERROR("cannot load unfinished snapshots error={}", unsettled.error());
   std::vector<AttemptPtr> found;
   for (const v1::SnapshotRow& row : unsettled.value_or(std::vector<v1::SnapshotRow>())) {
     if (row.state() != v1::SnapshotRow::TAKING || parts_.eras == nullptr) continue;
@@ -229,11 +229,11 @@ void SnapshotTaker::Finish(const AttemptPtr& attempt) {
 
 // It was never shown, so no mount has to hear of it. The error must not make a mount ask again.
 void SnapshotTaker::Discard(const AttemptPtr& attempt, const Status& cause) {
-  LOG_WARN("snapshot given up directory={} era={} cause=\"{}\"", attempt->row.directory(),
+  LOG_WARN("snapshot aborted directory={} era={} cause=\"{}\"", attempt->row.directory(),
            attempt->row.era(), cause);
   ChangeDirectory(attempt->row, v1::SnapshotCommand::REMOVE, [=, this](const Status& removed) {
     if (!removed.ok()) return End(attempt, Fail(removed));
-    End(attempt, Fail(ErrorCode::kIoError, "the snapshot was given up: {}", cause.message()));
+    End(attempt, Fail(ErrorCode::kIoError, "the snapshot was aborted: {}", cause.message()));
   });
 }
 
@@ -274,7 +274,8 @@ void SnapshotTaker::ChangeDirectory(const v1::SnapshotRow& snapshot, v1::Snapsho
   parts_.loop.RunAfter(kDirectoryPatience, [this, waiter, term] {
     if (*waiter == nullptr) return;
     const Status leads = parts_.CheckLeadsIn(term);
-    const Status late(ErrorCode::kTextBusy, "a mount does not give the directory back");
+    const Status late(ErrorCode::kTextBusy,
+                      "a mount did not return its delegation of the directory in time");
     std::exchange(*waiter, nullptr)(leads.ok() ? late : leads);
   });
 }

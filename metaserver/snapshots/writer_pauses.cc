@@ -63,7 +63,7 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
     if (!holders) return GiveUp(holders.error());
     if (holders->empty()) return is_sealed_ ? done_(std::move(quiet_)) : Seal();
     for (const SessionId holder : *holders) {
-      if (IsSilent(holder)) return GiveUp(Blame(holder, "is silent"));
+      if (IsSilent(holder)) return GiveUp(Blame(holder, "is unresponsive"));
     }
     if (std::exchange(is_sealed_, false)) quiet_.pause->SetStage(WriteGate::Stage::kRecalling);
     const BootTime now = parts_.clock.Now();
@@ -79,7 +79,7 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
     if (now + rest >= deadline_) {
       for (const SessionId holder : holders) {
         if (parts_.leases.IsDraining(holder) && now < backlog_deadline_) continue;
-        return GiveUp(Blame(holder, "has not stored it in time"));
+        return GiveUp(Blame(holder, "did not flush them in time"));
       }
       rest = kRestDuringBacklog;
       deadline_ = now + rest + length_;
@@ -123,9 +123,10 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
         LoadRow<v1::SessionRecord>(*parts_.state.View(), schema::SessionKey(session))
             .value_or(std::nullopt)
             .value_or(v1::SessionRecord());
-    return Status::Error(ErrorCode::kTextBusy,
-                         "the mount {} on {} (session {}) may have written something there, and {}",
-                         Printable(row.mount_point()), Printable(row.host()), session, fault);
+    return Status::Error(
+        ErrorCode::kTextBusy,
+        "the mount {} on {} (session {}) may have pending writes in the directory, and {}",
+        Printable(row.mount_point()), Printable(row.host()), session, fault);
   }
 
   void EndTry() {

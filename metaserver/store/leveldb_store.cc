@@ -123,7 +123,8 @@ Result<std::unique_ptr<KvStore>> OpenWatchedLevelDbStore(const std::string& dire
   // Any prefix is a state that this server once had. The Raft log brings the rest back, or notices
   // that it does not reach down to it (raft/storage/log_recovery.h).
   options.damaged = [found](const Status& cause) {
-    LOG_ERROR("the state is damaged and goes back to an earlier entry cause=\"{}\"", cause);
+    LOG_ERROR("metadata store is corrupt, rolling back to an earlier log entry cause=\"{}\"",
+              cause);
     if (found != nullptr) found->lost_records = true;
     return OkStatus();
   };

@@ -58,8 +58,9 @@ class LevelDbHome final : public StateHome {
     }
     // Another store is begun only beside a current one, so here the other may be the state itself.
     if (!others.empty() && !files_.Exists(PathOf(current_) + "/CURRENT")) {
-      return Fail(ErrorCode::kCorruption, "{} holds no state, but {} exists: {}/{} may be damaged",
-                  PathOf(current_), PathOf(others.back()), directory_, kCurrent);
+      return Fail(ErrorCode::kCorruption,
+                  "{} contains no metadata, but {} exists: {}/{} may be corrupt", PathOf(current_),
+                  PathOf(others.back()), directory_, kCurrent);
     }
     Result<std::unique_ptr<KvStore>> store = open_(PathOf(current_), unclean_boot_);
     // A store is examined before it is written to, so one that only lacks room is there and usable.
@@ -94,7 +95,8 @@ class LevelDbHome final : public StateHome {
         text->ends_with('\n') ? NumberOf(std::string(kNumbered) + text->substr(0, text->size() - 1))
                               : std::nullopt;
     if (!number) {
-      return Status::Error(ErrorCode::kCorruption, "{}/{} does not name a store", directory_,
+      return Status::Error(ErrorCode::kCorruption,
+                           "{}/{} does not contain the name of a metadata store", directory_,
                            kCurrent);
     }
     current_ = *number;

@@ -134,7 +134,7 @@ Duration Expirer::CollectDue(const ReadView& view, v1::TimerKind kind, uint64_t 
   const std::string from = schema::TimerKey(static_cast<uint32_t>(kind), earliest, InodeId());
   const Status scanned = ScanRows<v1::TimerRecord>(view, TimersOfKind(kind), from, collect);
   if (!scanned.ok()) {
-    LOG_WARN("timers cannot be read error={}", scanned);
+    LOG_WARN("cannot read expiry timers error={}", scanned);
     return kPauseAfterFailedBatch;
   }
   earliest = first;
@@ -193,7 +193,8 @@ void Expirer::Begin(const Lane& lane, v1::TransactCommand batch) {
   const auto is_wanted = [this, term = term_] { return state_.ServingTerm() == term; };
   transactor_.Run(std::move(batch), is_wanted, [this, lane](const auto& response) {
     if (!response && state_.Serves()) {
-      LOG_WARN("timers are tried again directory={} error={}", lane.second, response.error());
+      LOG_WARN("cannot process expiry timers, retrying directory={} error={}", lane.second,
+               response.error());
     }
     {
       absl::MutexLock lock(&mu_);

@@ -32,7 +32,7 @@ uint32_t UmaskOfStep(const TransactionRun& run, const v1::Step& step) {
 Status CheckIsRegular(const v1::InodeRecord& inode) {
   if (IsRegularFile(inode)) return OkStatus();
   return {IsDirectory(inode) ? ErrorCode::kIsDirectory : ErrorCode::kInvalidArgument,
-          "the source is no regular file"};
+          "the source is not a regular file"};
 }
 
 // A file that only its owner could read must not become readable by being replaced. One whose group
@@ -84,7 +84,7 @@ Result<InodeId> PutSource(TransactionRun& run, const v1::Step& step, const PathP
   ASSIGN_OR_RETURN(v1::InodeRecord file, LoadInode(run.txn(), source.inode));
   RETURN_IF_ERROR(CheckIsRegular(file));
   if (file.attributes().links() != 1) {
-    return Fail(ErrorCode::kInvalidArgument, "the source has several names");
+    return Fail(ErrorCode::kInvalidArgument, "the source has multiple hard links");
   }
   RETURN_IF_ERROR(run.Rename(source, place));
   ASSIGN_OR_RETURN(file, LoadInode(run.txn(), source.inode));
@@ -106,7 +106,7 @@ Result<PathPlace> FindPlaceOfPut(TransactionRun& run, const v1::Step& step) {
       fmt::format("{}{:0{}}", step.path(), run.NextSequence(), kSequenceDigits);
   ASSIGN_OR_RETURN(PathPlace place, run.FindPlace(path));
   if (place.inode == InodeId()) return place;
-  return Fail(ErrorCode::kExists, "somebody has made a file with the next number");
+  return Fail(ErrorCode::kExists, "a file with the next sequence number already exists");
 }
 
 // The process that has registered it is still there.
@@ -237,7 +237,9 @@ Status RunKeep(TransactionRun& run, const v1::Step& step, v1::StepResult& result
   MetadataTransaction& txn = run.txn();
   ASSIGN_OR_RETURN(const PathPlace place, run.FindExisting(step.path()));
   ASSIGN_OR_RETURN(const v1::InodeRecord inode, LoadInode(txn, place.inode));
-  if (IsDirectory(inode)) return {ErrorCode::kIsDirectory, "a directory has no time to live"};
+  if (IsDirectory(inode)) {
+    return {ErrorCode::kIsDirectory, "a directory cannot have a time to live"};
+  }
   ASSIGN_OR_RETURN(const v1::InodeRecord parent, LoadDirectory(txn, place.directory));
   RETURN_IF_ERROR(AsSystemError(CheckAccess(parent.attributes(), run.caller(), kMayWrite)));
   RETURN_IF_ERROR(
@@ -246,7 +248,7 @@ Status RunKeep(TransactionRun& run, const v1::Step& step, v1::StepResult& result
   const std::optional<v1::LifeRecord> old = FindLife(txn, place.inode);
   if (old && old->lock_index() != 0) return {ErrorCode::kInvalidArgument, "the file is ephemeral"};
   if (old && (old->directory() != place.directory.value || old->name() != place.name)) {
-    return {ErrorCode::kExists, "another name of the file has a time to live"};
+    return {ErrorCode::kExists, "another hard link to the file has a time to live"};
   }
   result.set_inode(place.inode.value);
   v1::LifeRecord life = LifeAt(place);

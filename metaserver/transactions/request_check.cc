@@ -28,12 +28,12 @@ Status CheckRelativePath(std::string_view path, size_t& name_count) {
   if (path.size() > kLongestStepPath) return {ErrorCode::kNameTooLong, "the path is too long"};
   const std::vector<std::string_view> names = NamesOnPath(path);
   if (path.starts_with('/') || std::ranges::count(names, "..") > 0) {
-    return Malformed("the path leaves the directory of the transaction");
+    return Malformed("the path is outside the directory of the transaction");
   }
   for (const std::string_view name : names) RETURN_IF_ERROR(CheckName(name));
   name_count += names.size();
   if (name_count <= kMostNamesOnPaths) return OkStatus();
-  return Status::Error(ErrorCode::kTooLarge, "all paths together have more than {} names",
+  return Status::Error(ErrorCode::kTooLarge, "the paths have more than {} components in total",
                        kMostNamesOnPaths);
 }
 
@@ -42,43 +42,46 @@ bool ChangesItsName(const v1::Step& step) {
 }
 
 Status CheckPutStep(const v1::Step& step) {
-  if (!step.source().empty() && !step.data().empty()) return Malformed("it has data and a source");
+  if (!step.source().empty() && !step.data().empty()) {
+    return Malformed("data and a source cannot be combined");
+  }
   if (step.is_ephemeral() && step.seconds() != 0) {
-    return Malformed("an ephemeral file has no time to live");
+    return Malformed("an ephemeral file cannot have a time to live");
   }
   const std::vector<std::string_view> names = NamesOnPath(step.path());
   if (step.is_sequential() && !names.empty() && !step.path().ends_with('/') &&
       names.back().size() + kSequenceDigits > kMaxNameBytes) {
-    return {ErrorCode::kNameTooLong, "the name leaves no room for the number"};
+    return {ErrorCode::kNameTooLong, "the name is too long to append a sequence number"};
   }
   return OkStatus();
 }
 
 Status CheckStepFields(const v1::TransactRequest& request, const v1::Step& step) {
   const v1::Step::Kind kind = step.kind();
-  if (kind == v1::Step::NONE || kind == v1::Step::EXPIRE || !v1::Step::Kind_IsValid(kind))
-    return Malformed("there is no such step");
+  if (kind == v1::Step::NONE || kind == v1::Step::EXPIRE || !v1::Step::Kind_IsValid(kind)) {
+    return Malformed("unknown step type");
+  }
   if (step.data().size() > kMaxInlineBytes) {
-    return Status::Error(ErrorCode::kTooLarge, "{} bytes are more than the {} of a step",
+    return Status::Error(ErrorCode::kTooLarge, "{} bytes of data exceed the limit of {} per step",
                          step.data().size(), kMaxInlineBytes);
   }
-  if (step.mode() > 07777) return Malformed("the mode has more than permission bits");
+  if (step.mode() > 07777) return Malformed("the mode must contain only permission bits");
   if (kind != v1::Step::PUT && (step.is_sequential() || step.is_ephemeral())) {
-    return Malformed("only a put is sequential or ephemeral");
+    return Malformed("only a put can be sequential or ephemeral");
   }
   if (ChangesItsName(step) && !step.is_sequential() && NamesOnPath(step.path()).empty()) {
-    return Malformed("the path has no name");
+    return Malformed("the path has no file name");
   }
   const bool needs_source = kind >= v1::Step::LINK && kind <= v1::Step::EXCHANGE;
   if ((needs_source || !step.source().empty()) && NamesOnPath(step.source()).empty()) {
-    return Malformed("the source has no name");
+    return Malformed("the source has no file name");
   }
   const bool locks = step.is_ephemeral() || (kind >= v1::Step::TAKE && kind <= v1::Step::RELEASE);
   if (locks && (request.id().session() == 0 || request.owner() == 0)) {
     return Malformed("a lock needs a session and an owner");
   }
   if (kind == v1::Step::FREEZE && (step.seconds() == 0 || step.seconds() > kLongestNoticeSeconds)) {
-    return Malformed("the notice must be from a second to an hour");
+    return Malformed("the thaw delay must be between 1 second and 1 hour");
   }
   return kind == v1::Step::PUT ? CheckPutStep(step) : OkStatus();
 }
@@ -91,21 +94,20 @@ Status CheckStep(const v1::TransactRequest& request, const v1::Step& step, Chang
   RETURN_IF_ERROR(CheckRelativePath(step.source(), name_count));
   RETURN_IF_ERROR(CheckStepFields(request, step));
   if ((step.kind() == v1::Step::GET) != (request.steps(0).kind() == v1::Step::GET)) {
-    return Malformed("a transaction either gets or changes");
+    return Malformed("a transaction cannot combine gets with changes");
   }
   if (!ChangesItsName(step) || step.is_sequential()) return OkStatus();
   const std::vector<std::string_view> names = NamesOnPath(step.path());
   if (names == NamesOnPath(step.source()) || !changed.insert(names).second) {
-    return Malformed("the path is named twice");
+    return Malformed("the path is specified twice");
   }
   return OkStatus();
 }
 
 Status CheckCondition(const v1::Condition& condition, size_t& name_count) {
-  if (!v1::Condition::Kind_IsValid(condition.kind()))
-    return Malformed("there is no such condition");
+  if (!v1::Condition::Kind_IsValid(condition.kind())) return Malformed("unknown condition type");
   const bool has_tag = !condition.tag().empty() && condition.tag().size() <= kLongestTag;
-  if (condition.kind() == v1::Condition::TAG && !has_tag) return Malformed("that is no tag");
+  if (condition.kind() == v1::Condition::TAG && !has_tag) return Malformed("invalid tag");
   return CheckRelativePath(condition.path(), name_count);
 }
 
@@ -161,13 +163,14 @@ Status ErrorOfCondition(int index, const v1::Condition& condition, const Status&
 
 Status CheckTransaction(const v1::TransactRequest& request) {
   if (request.steps_size() > kMostSteps || request.conditions_size() > kMostSteps) {
-    return Status::Error(ErrorCode::kTooLarge,
-                         "a transaction has at most {} steps and as many conditions, not {} and {}",
-                         kMostSteps, request.steps_size(), request.conditions_size());
+    return Status::Error(
+        ErrorCode::kTooLarge,
+        "a transaction is limited to {0} steps and {0} conditions, but this one has {1} and {2}",
+        kMostSteps, request.steps_size(), request.conditions_size());
   }
   if (static_cast<size_t>(request.barriers_size()) > kMostBarriers) {
-    return Status::Error(ErrorCode::kTooLarge, "more than {} other mounts lie on this one",
-                         kMostBarriers);
+    return Status::Error(ErrorCode::kTooLarge,
+                         "this mount contains more than {} other mount points", kMostBarriers);
   }
   size_t name_count = 0;
   for (int i = 0; i < request.conditions_size(); ++i) {

@@ -131,7 +131,7 @@ Result<v1::Outcome> RunTransaction(const v1::Command& command, MetadataTransacti
   for (int i = 0; i < request.steps_size(); ++i) {
     const v1::Step& step = request.steps(i);
     const StepFunction function = FunctionOfStep(step);
-    if (function == nullptr) return Fail(ErrorCode::kUnimplemented, "an unknown kind of step");
+    if (function == nullptr) return Fail(ErrorCode::kUnimplemented, "unknown step type");
     const Status ran = function(run, step, *response.add_results());
     if (!ran.ok()) return Fail(ErrorOfStep(i, step, ran));
   }

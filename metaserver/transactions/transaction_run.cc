@@ -47,7 +47,7 @@ Result<PathPlace> TransactionRun::Follow(std::string_view path) {
     place = {place.inode, std::string(name), InodeId(entry ? entry->inode() : 0)};
     type = entry ? entry->mode() : 0;
     if (entry && std::ranges::count(request().barriers(), entry->inode()) > 0) {
-      return Fail(ErrorCode::kCrossDevice, "another mount lies on {}", Printable(name));
+      return Fail(ErrorCode::kCrossDevice, "{} is another mount point", Printable(name));
     }
   }
   Note(footprint_.files, place.inode);
@@ -57,13 +57,13 @@ Result<PathPlace> TransactionRun::Follow(std::string_view path) {
 Result<PathPlace> TransactionRun::FindPlace(std::string_view path) {
   ASSIGN_OR_RETURN(PathPlace place, Follow(path));
   if (place.is_reachable) return place;
-  return Fail(ErrorCode::kNotFound, "there is no directory {}", Printable(place.name));
+  return Fail(ErrorCode::kNotFound, "directory {} does not exist", Printable(place.name));
 }
 
 Result<PathPlace> TransactionRun::FindExisting(std::string_view path) {
   ASSIGN_OR_RETURN(PathPlace place, FindPlace(path));
   if (place.inode != InodeId()) return place;
-  return Fail(ErrorCode::kNotFound, "there is no {}", Printable(place.name));
+  return Fail(ErrorCode::kNotFound, "{} does not exist", Printable(place.name));
 }
 
 Result<v1::InodeRecord> TransactionRun::FindDirectory(std::string_view path) {
@@ -132,7 +132,7 @@ Result<v1::LockEntry> TransactionRun::Lock(InodeId inode) {
   ASSIGN_OR_RETURN(LockedFile locks, LockedFile::Load(inode, txn_));
   v1::LockEntry lock = OwnLock();
   if (FindConflict(locks.record().held(), lock) != nullptr) {
-    return Fail(ErrorCode::kWouldBlock, "somebody else has locked the file");
+    return Fail(ErrorCode::kWouldBlock, "the file is locked by another process");
   }
   const LockMoment now = MomentOf(command_, txn_);
   Grant(locks.record(), lock, now);

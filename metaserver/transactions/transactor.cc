@@ -24,7 +24,7 @@ std::vector<InodeId> InodesReadFor(const Footprint& footprint) {
 }
 
 Status NoLongerWanted() {
-  return {ErrorCode::kDeadlineExceeded, "the transaction has waited for other mounts too long"};
+  return {ErrorCode::kDeadlineExceeded, "the transaction timed out waiting for other mounts"};
 }
 
 }  // namespace
@@ -32,7 +32,7 @@ Status NoLongerWanted() {
 void Transactor::Run(v1::TransactCommand transact, std::function<bool()> is_wanted, Done done) {
   const bool only_reads = IsReadOnly(transact.request());
   const Term term = parts_.state.ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "not leading"));
+  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
   const auto pending =
       std::make_shared<Pending>(Pending{{}, term, std::move(is_wanted), std::move(done)});
   *pending->command.mutable_transact() = std::move(transact);
@@ -101,8 +101,9 @@ void Transactor::Propose(const PendingPtr& pending, const Footprint& footprint,
                          LeaseTable::Change change) {
   const Term term = parts_.state.ServingTerm();
   if (term != pending->term || !pending->is_wanted()) {
-    pending->done(Fail(term != pending->term ? Status(ErrorCode::kNotLeader, "not leading")
-                                             : NoLongerWanted()));
+    pending->done(Fail(term != pending->term
+                           ? Status(ErrorCode::kNotLeader, "this metaserver is not the leader")
+                           : NoLongerWanted()));
     return EndTurn(footprint.victims);
   }
   v1::Command command = pending->command;

@@ -17,7 +17,7 @@ Status CheckIsGuardedAsBefore(const ReadView& view, InodeId removed, InodeId liv
     if (AdmitsMoreUsers(now.attributes(), was, caller)) {
       return Status::Error(
           ErrorCode::kPermission,
-          "the new directory {} admits more users than the removed one (owner {}, mode "
+          "the new directory {} is accessible to more users than the removed one (owner {}, mode "
           "{:o}, group {}): change its permissions, or use --to PATH",
           Printable(now.name()), was.uid(), was.mode() & ALLPERMS, was.gid());
     }

@@ -111,7 +111,7 @@ std::string TrashPurger::FindTrouble() {
   if (!state || !IsTrashInUse(state->books().trash())) return "";
   const DiskSpace room = parts_.metadata_room();
   if (room.available_bytes < MetadataReserveOf(room.total_bytes)) {
-    return "the leader's disk is nearly full, so entries are purged early if that lasts";
+    return "the leader's disk is nearly full; if this persists, entries will be purged early";
   }
   const SpaceShortage shortage = parts_.shortage();
   if (shortage.excess_bytes > 0) return "disk space is low, so removed files may be purged early";
@@ -179,10 +179,11 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
     purge.set_suspend(true);
     next_event_ = BootTime();
     purge.set_event(
-        "the leader's disk is nearly full, so the trash keeps nothing new, and is emptied if that "
-        "lasts");
+        "the leader's disk is nearly full, so removed files bypass the trash; if this persists, "
+        "the trash will be emptied");
   } else if (purge.entries() > 0) {
-    purge.set_event("the leader's disk is filling up, so the oldest entries leave the trash early");
+    purge.set_event(
+        "the leader's disk is filling up, so the oldest entries are purged from the trash early");
   }
 }
 

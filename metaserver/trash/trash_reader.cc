@@ -86,8 +86,9 @@ Result<std::vector<TrashReader::Directory>> TrashReader::FindDirectories(
   for (const std::string_view name : NamesOnPath(path)) {
     RETURN_IF_ERROR(CheckName(name));
     std::vector<Directory> next;
-    Status refusal = Status::Error(ErrorCode::kNotFound,
-                                   "there is no directory {}, nor a removed one", Printable(name));
+    Status refusal =
+        Status::Error(ErrorCode::kNotFound, "directory {} does not exist and is not in the trash",
+                      Printable(name));
     for (const Directory& parent : found) {
       if (next.size() >= kMostDirectoriesOfPath) break;
       if (Status added = AddDirectories(parent, name, next); !added.ok()) refusal = added;
@@ -114,12 +115,12 @@ std::pair<InodeId, bool> TrashReader::FindLastLiveDirectory(std::string_view pat
 Status TrashReader::AddDirectories(const Directory& parent, std::string_view name,
                                    std::vector<Directory>& found) const {
   if (!CheckAccess(parent.attributes, caller_, kMayExecute).ok()) {
-    return Status::Error(ErrorCode::kAccessDenied, "the directory above {} may not be searched",
-                         Printable(name));
+    return Status::Error(ErrorCode::kAccessDenied,
+                         "no search permission on the parent directory of {}", Printable(name));
   }
   ASSIGN_OR_RETURN(const auto live, FindEntry(view_, parent.inode, name));
   if (live && std::ranges::count(barriers_, live->inode()) > 0) {
-    return Status::Error(ErrorCode::kCrossDevice, "another mount lies on {}", Printable(name));
+    return Status::Error(ErrorCode::kCrossDevice, "{} is another mount point", Printable(name));
   }
   if (live && S_ISDIR(live->mode())) {
     if (HasUnknownBarriers(barriers_)) return UnknownMountsError(name);
@@ -140,7 +141,7 @@ Status TrashReader::AddDirectories(const Directory& parent, std::string_view nam
 Result<TrashReader::Directory> TrashReader::FindTops(std::string_view path, bool with_former) {
   ASSIGN_OR_RETURN(std::vector<Directory> found, FindDirectories(path));
   const Directory& top = found.front();
-  if (!MayList(top)) return Fail(ErrorCode::kAccessDenied, "the directory may not be listed");
+  if (!MayList(top)) return Fail(ErrorCode::kAccessDenied, "no permission to list the directory");
   places_.clear();
   tops_.clear();
   for (const Directory& each : found) {
@@ -223,7 +224,7 @@ const TrashReader::Place* TrashReader::FindPlace(InodeId directory) {
 Result<std::string> TrashReader::Walk(const Scope& scope, std::string_view cursor,
                                       const Visit& visit) {
   if (!cursor.empty() && cursor.size() < sizeof(uint64_t)) {
-    return Fail(ErrorCode::kInvalidArgument, "that is no cursor of the trash");
+    return Fail(ErrorCode::kInvalidArgument, "invalid trash cursor");
   }
   const InodeId first(cursor.empty() ? 0 : schema::KeyNumber(cursor));
   const std::string_view from = cursor.substr(std::min(cursor.size(), sizeof(uint64_t)));

@@ -36,7 +36,9 @@ struct InodeToRestore {
 
 Result<InodeToRestore> LoadInodeToRestore(const ReadView& view, const v1::TrashEntry& entry) {
   const InodeId inode(entry.inode());
-  if (entry.is_purged()) return Fail(ErrorCode::kNotFound, "it was purged because space was low");
+  if (entry.is_purged()) {
+    return Fail(ErrorCode::kNotFound, "the entry was purged because space was low");
+  }
   if (!entry.is_large() && !S_ISDIR(entry.mode())) {
     ASSIGN_OR_RETURN(auto queued, LoadRow<v1::QueuedTrash>(view, TrashQueueKey(entry)));
     if (queued && queued->has_kept()) return InodeToRestore{std::move(*queued->mutable_kept())};
@@ -45,7 +47,7 @@ Result<InodeToRestore> LoadInodeToRestore(const ReadView& view, const v1::TrashE
   if (found.kept.has_inode()) return found;
   ASSIGN_OR_RETURN(auto live, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
   if (!live || live->is_released()) {
-    return Fail(ErrorCode::kCorruption, "the trash has lost inode {}", inode);
+    return Fail(ErrorCode::kCorruption, "inode {} is missing from the trash", inode);
   }
   found.is_live = true;
   *found.kept.mutable_inode() = *std::move(live);
@@ -141,7 +143,7 @@ SourceEntry TrashSource::SourceEntryOf(std::string name, v1::TrashedInode kept,
 
 Status TrashSource::CheckTopIsThere() const {
   if (is_merge() || top_) return OkStatus();
-  return {ErrorCode::kNotFound, "the entry has left the trash meanwhile"};
+  return {ErrorCode::kNotFound, "the entry has left the trash"};
 }
 
 bool TrashSource::MayCopy(const InodeToRestore& file) const {
@@ -315,7 +317,9 @@ Result<FoundTrashEntry> FindEntryToRestore(const ReadView& view, const TrashRead
   RETURN_IF_ERROR(CheckName(name));
   ASSIGN_OR_RETURN(auto directories, reader.FindDirectories(above));
   std::erase_if(directories, [&](const auto& directory) { return !reader.MayList(directory); });
-  if (directories.empty()) return Fail(ErrorCode::kAccessDenied, "its directory may not be listed");
+  if (directories.empty()) {
+    return Fail(ErrorCode::kAccessDenied, "no permission to list the parent directory");
+  }
   FoundTrashEntry newest;
   for (const TrashReader::Directory& directory : directories) {
     const v1::TrashedName row = FindTrashedName(view, directory.inode, name);
@@ -327,10 +331,11 @@ Result<FoundTrashEntry> FindEntryToRestore(const ReadView& view, const TrashRead
   }
   if (newest.entry.id() == 0) {
     return Fail(ErrorCode::kNotFound, "the trash has no {}{}",
-                request.id() == 0 ? "" : "such entry of ", Printable(name));
+                request.id() == 0 ? "" : "such entry for ", Printable(name));
   }
   if (MayRestoreFrom(view, newest.directory, newest.entry, request.caller())) return newest;
-  return Fail(ErrorCode::kPermission, "only root, its owner and its remover may restore it");
+  return Fail(ErrorCode::kPermission,
+              "only root, the owner or the user who removed the entry can restore it");
 }
 
 Result<TrashReader::Directory> FindLiveDirectory(const TrashReader& reader, std::string_view path) {
@@ -361,7 +366,7 @@ Status AdoptFilter(const v1::RestoreTrashRequest& request, const v1::StateRecord
   filter.DiscardUnknownFields();
   if (filter.deletions_size() + filter.skipped_entries_size() > kMaxTrashFilterItems) {
     return {ErrorCode::kTooLarge,
-            "too many other entries lie between the chosen ones: restore smaller parts"};
+            "the selected entries are spread among too many others: restore smaller parts"};
   }
   for (auto* list : {filter.mutable_deletions(), filter.mutable_skipped_entries()}) {
     std::sort(list->begin(), list->end());
@@ -377,7 +382,9 @@ Status PlanTrashMerge(const ReadView& view, const TrashReader& reader,
                       const v1::RestoreTrashRequest& request, v1::TrashSelection& selection,
                       TrashRestorePlan& plan) {
   ASSIGN_OR_RETURN(const auto source, FindMergeSource(reader, request));
-  if (!reader.MayList(source)) return {ErrorCode::kAccessDenied, "the directory may not be listed"};
+  if (!reader.MayList(source)) {
+    return {ErrorCode::kAccessDenied, "no permission to list the directory"};
+  }
   ASSIGN_OR_RETURN(const auto target, FindLiveDirectory(reader, request.target()));
   if (request.source() == request.target())
     RETURN_IF_ERROR(
@@ -459,7 +466,7 @@ Result<std::unique_ptr<TreeSource>> OpenTrashSource(const v1::TreeJobOrder& orde
                                                     const ReadView& view) {
   v1::TrashSelection selection;
   if (!selection.ParseFromString(order.trash())) {
-    return Fail(ErrorCode::kCorruption, "the job does not say what it restores");
+    return Fail(ErrorCode::kCorruption, "the job does not specify what to restore");
   }
   return std::unique_ptr<TreeSource>(std::make_unique<TrashSource>(view, order, selection));
 }

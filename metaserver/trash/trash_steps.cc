@@ -156,15 +156,18 @@ Status SetRetention(const v1::TrashCommand::Set& set, MetadataTransaction& txn) 
     return {ErrorCode::kPermission, "only root and the directory's owner may set its retention"};
   }
   if (inode == kRootInode) {
-    if (!set.has_seconds()) return {ErrorCode::kInvalidArgument, "the root inherits from nothing"};
+    if (!set.has_seconds()) {
+      return {ErrorCode::kInvalidArgument, "the root directory has no parent to inherit from"};
+    }
     TrashBooksOf(txn).set_root_seconds(set.seconds());
     return OkStatus();
   }
   const uint32_t above =
       FindRetention(txn, txn.state().books().trash(), InodeId(directory.parent()));
   if (!IsRoot(set.caller()) && set.seconds() > std::max(above, kMostTrashSecondsOfUser)) {
-    return {ErrorCode::kPermission,
-            "only root may set more than 7 days, and more than the directory above has"};
+    return {
+        ErrorCode::kPermission,
+        "only root can set a retention that exceeds both 7 days and that of the parent directory"};
   }
   set.has_seconds() ? directory.set_trash_seconds(set.seconds()) : directory.clear_trash_seconds();
   txn.StoreInode(directory);
@@ -203,7 +206,7 @@ Status CheckHasTrash(const v1::StateRecord& state) {
 
 Status CheckRetention(uint32_t seconds) {
   if (seconds <= kMostTrashSeconds) return OkStatus();
-  return {ErrorCode::kInvalidArgument, "the trash keeps nothing for more than 3650 days"};
+  return {ErrorCode::kInvalidArgument, "the trash retention cannot exceed 3650 days"};
 }
 
 }  // namespace cairn

@@ -23,15 +23,18 @@ Status CheckRequest(const v1::CommitWriteRequest& request, const v1::InodeRecord
                          request.inode(), request.generation());
   }
   if (request.end() > MaxFileSize(inode.file().layout().chunk_size())) {
-    return Status::Error(ErrorCode::kFileTooBig, "a file of {} bytes", request.end());
+    return Status::Error(ErrorCode::kFileTooBig, "{} bytes exceed the maximum file size",
+                         request.end());
   }
   if (request.runs_size() > kMaxRuns || request.present_size() > kMaxRuns) {
-    return Status(ErrorCode::kTooLarge, "too many runs at once");
+    return Status(ErrorCode::kTooLarge, "too many chunk ranges in one request");
   }
   uint64_t last_end = 0;
   for (const v1::ChunkRun& run : request.runs()) {
     RETURN_IF_ERROR(CheckRun(run));
-    if (run.first() < last_end) return Status(ErrorCode::kInvalidArgument, "runs out of order");
+    if (run.first() < last_end) {
+      return Status(ErrorCode::kInvalidArgument, "the chunk ranges are out of order");
+    }
     last_end = uint64_t{run.first()} + run.count();
   }
   RETURN_IF_ERROR(CheckTime(request.access_time()));
@@ -93,15 +96,16 @@ Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWrite
     limit = SmallestCutSince(inode, request.generation());
   }
   if (!limit) {
-    return Fail(ErrorCode::kStaleGeneration, "inode {} was cut too often since generation {}",
-                request.inode(), request.generation());
+    return Fail(ErrorCode::kStaleGeneration,
+                "inode {} was truncated too many times since generation {}", request.inode(),
+                request.generation());
   }
   v1::Attributes& attributes = *inode.mutable_attributes();
   if (!request.runs().empty()) RETURN_IF_ERROR(LeaveInode(request, inode));
   const bool added =
       AddWritten(request, *limit, *inode.mutable_file()) || request.has_inline_data();
   if (inode.file().runs_size() > kMaxRuns) {
-    return Fail(ErrorCode::kFileTooBig, "inode {} has more than {} gaps", request.inode(),
+    return Fail(ErrorCode::kFileTooBig, "inode {} has more than {} holes", request.inode(),
                 kMaxRuns);
   }
   const uint64_t end = std::min(request.end(), *limit);

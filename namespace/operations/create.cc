@@ -19,11 +19,11 @@ Result<v1::InodeRecord> LoadParentOfFile(const v1::CreateRequest& request,
   ASSIGN_OR_RETURN(auto entry, FindEntry(txn, InodeId(request.parent()), request.name()));
   if (entry) {
     if ((request.flags() & O_EXCL) != 0) {
-      return Fail(ErrorCode::kExists, "the name is taken in directory {}", request.parent());
+      return Fail(ErrorCode::kExists, "the name already exists in directory {}", request.parent());
     }
     // It came while this was on its way. Opening needs the file's holders to be known beforehand
     // (rule C11), so the proposer looks again.
-    return Fail(ErrorCode::kBusy, "the name was taken meanwhile");
+    return Fail(ErrorCode::kBusy, "the name was created concurrently");
   }
   RETURN_IF_ERROR(CheckAccess(parent.attributes(), request.caller(), kMayWrite));
   return parent;

@@ -15,7 +15,7 @@ Result<v1::Outcome> RunDelegable(const v1::Command& command, MetadataTransaction
   }
   // With this error a mount leaves the command to the leader, which says why it refuses it.
   if (operation.version > ClusterVersionFrom(txn.state().cluster_version())) {
-    return Fail(ErrorCode::kInternal, "it needs cluster version {}", operation.version);
+    return Fail(ErrorCode::kInternal, "the operation needs cluster version {}", operation.version);
   }
   return operation.run(command, txn);
 }

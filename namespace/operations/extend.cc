@@ -23,14 +23,14 @@ Result<v1::Outcome> Extend(const v1::Command& command, MetadataTransaction& txn)
   const v1::ExtendRequest& request = command.extend();
   const InodeId id(request.inode());
   if (request.id().session() == 0) {
-    return Fail(ErrorCode::kInvalidArgument, "inode {} extended by no session", id);
+    return Fail(ErrorCode::kInvalidArgument, "extending inode {} requires a session", id);
   }
   ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadRegularFile(txn, id));
   RETURN_IF_ERROR(CheckNotLeaving(txn, inode));
   if (request.chunks().count() > 0) RETURN_IF_ERROR(CheckRun(request.chunks()));
   if (request.chunks().count() > kMaxExtendChunks) {
-    return Fail(ErrorCode::kTooLarge, "{} chunks announced for inode {}", request.chunks().count(),
-                id);
+    return Fail(ErrorCode::kTooLarge, "too many chunks ({}) announced for inode {}",
+                request.chunks().count(), id);
   }
   ASSIGN_OR_RETURN(bool cut, CutForTheGone(inode, txn));
   if (!cut) {

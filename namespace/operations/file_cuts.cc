@@ -62,7 +62,8 @@ Status CutAt(uint64_t size_bytes, v1::InodeRecord& inode, MetadataTransaction& t
   Cuts cuts = file.cuts();
   AppendCut(cuts, generation, size_bytes);
   if (cuts.size() > kMaxCuts) {
-    return Status::Error(ErrorCode::kBusy, "{} cuts of inode {} wait to be trimmed", kMaxCuts, id);
+    return Status::Error(ErrorCode::kBusy, "{} truncations of inode {} are waiting for cleanup",
+                         kMaxCuts, id);
   }
   file.set_generation(generation);
   file.mutable_cuts()->Swap(&cuts);
@@ -96,7 +97,8 @@ Status TruncateFile(const v1::Command& command, const v1::Caller& caller, uint64
   RETURN_IF_ERROR(CheckNotLeaving(txn, inode));
   // A hole needs no chunk, so it may reach farther than any write.
   if (size_bytes > static_cast<uint64_t>(std::numeric_limits<int64_t>::max())) {
-    return Status::Error(ErrorCode::kFileTooBig, "a file of {} bytes", size_bytes);
+    return Status::Error(ErrorCode::kFileTooBig, "{} bytes exceed the maximum file size",
+                         size_bytes);
   }
   const uint64_t before = inode.attributes().size();
   const bool holds_more =

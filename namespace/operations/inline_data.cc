@@ -11,12 +11,13 @@ namespace {
 Status CheckWhole(const v1::CommitWriteRequest& request, const v1::InodeRecord& inode) {
   const uint64_t size_bytes = request.inline_data().size();
   if (size_bytes > kMaxInlineBytes) {
-    return Status::Error(ErrorCode::kTooLarge, "{} bytes for inode {} itself", size_bytes,
-                         request.inode());
+    return Status::Error(ErrorCode::kTooLarge, "{} bytes exceed the inline data limit of inode {}",
+                         size_bytes, request.inode());
   }
   const bool whole = size_bytes != 0 && size_bytes == request.end() && request.runs().empty();
   if (whole) return OkStatus();
-  return Status::Error(ErrorCode::kInvalidArgument, "{} bytes are not all of inode {}", size_bytes,
+  return Status::Error(ErrorCode::kInvalidArgument,
+                       "{} bytes of inline data do not cover all of inode {}", size_bytes,
                        inode.attributes().inode());
 }
 
@@ -34,13 +35,13 @@ Status TakeInlineData(const v1::CommitWriteRequest& request, v1::InodeRecord& in
   v1::FileMap& file = *inode.mutable_file();
   const bool had_chunks = !file.runs().empty() || file.generation() != 0;
   if (had_chunks || !ReplacesWhatWasKnown(request, inode)) {
-    return Status::Error(ErrorCode::kStaleGeneration, "inode {} has other contents by now",
+    return Status::Error(ErrorCode::kStaleGeneration, "the contents of inode {} have changed",
                          request.inode());
   }
   ASSIGN_OR_RETURN(const bool others, MayHaveStrays(InodeId(request.inode()),
                                                     SessionId(request.id().session()), txn));
   if (others) {
-    return Status::Error(ErrorCode::kWouldBlock, "inode {} may be getting chunks",
+    return Status::Error(ErrorCode::kWouldBlock, "inode {} may have chunk writes in progress",
                          request.inode());
   }
   file.set_inline_data(request.inline_data());
@@ -50,7 +51,7 @@ Status TakeInlineData(const v1::CommitWriteRequest& request, v1::InodeRecord& in
 Status LeaveInode(const v1::CommitWriteRequest& request, v1::InodeRecord& inode) {
   if (!IsInline(inode) && request.inline_version() == 0) return OkStatus();
   if (request.inline_version() != inode.attributes().version()) {
-    return Status::Error(ErrorCode::kStaleGeneration, "inode {} has other contents by now",
+    return Status::Error(ErrorCode::kStaleGeneration, "the contents of inode {} have changed",
                          request.inode());
   }
   inode.mutable_file()->clear_inline_data();

@@ -11,7 +11,9 @@ Result<v1::Outcome> Link(const v1::Command& command, MetadataTransaction& txn) {
   const v1::LinkRequest& request = command.link();
   ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadInode(txn, InodeId(request.inode())));
   v1::Attributes& attributes = *inode.mutable_attributes();
-  if (IsDirectory(inode)) return Fail(ErrorCode::kPermission, "a directory has one name");
+  if (IsDirectory(inode)) {
+    return Fail(ErrorCode::kPermission, "cannot create a hard link to a directory");
+  }
   if (attributes.links() == 0 && !MayGetFirstName(inode)) {
     return Fail(ErrorCode::kNotFound, "inode {}", request.inode());
   }

@@ -19,11 +19,11 @@ Status CheckType(uint32_t mode, uint64_t device, const v1::Caller& caller) {
       [[fallthrough]];
     case S_IFBLK:
       if (IsRoot(caller)) return OkStatus();
-      return Status(ErrorCode::kPermission, "only root makes device nodes");
+      return Status(ErrorCode::kPermission, "only root can create device nodes");
     case S_IFDIR:
-      return Status(ErrorCode::kPermission, "mknod makes no directories");
+      return Status(ErrorCode::kPermission, "mknod cannot create directories");
     default:
-      return Status::Error(ErrorCode::kInvalidArgument, "mknod of mode {:o}", mode);
+      return Status::Error(ErrorCode::kInvalidArgument, "invalid mknod mode {:o}", mode);
   }
 }
 

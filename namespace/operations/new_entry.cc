@@ -35,7 +35,7 @@ Result<v1::InodeRecord> LoadParentOfNew(const MetadataTransaction& txn, uint64_t
                                         std::string_view name, const v1::Caller& caller) {
   ASSIGN_OR_RETURN(v1::InodeRecord record, LoadParent(txn, parent, name, caller));
   ASSIGN_OR_RETURN(auto entry, FindEntry(txn, InodeId(parent), name));
-  if (entry) return Fail(ErrorCode::kExists, "the name is taken in directory {}", parent);
+  if (entry) return Fail(ErrorCode::kExists, "the name already exists in directory {}", parent);
   RETURN_IF_ERROR(CheckAccess(record.attributes(), caller, kMayWrite));
   return record;
 }
@@ -71,7 +71,7 @@ Status AddFileMap(const v1::Command& command, const MetadataTransaction& txn,
   const v1::LayoutPolicy& policy = parent.layout_policy();
   const PoolId pool_id = PoolOf(policy);
   ASSIGN_OR_RETURN(auto pool, LoadRow<v1::Pool>(txn, schema::PoolKey(pool_id)));
-  if (!pool) return Status::Error(ErrorCode::kInternal, "there is no pool {}", pool_id);
+  if (!pool) return Status::Error(ErrorCode::kInternal, "pool {} does not exist", pool_id);
   v1::Layout& layout = *inode.mutable_file()->mutable_layout();
   layout.set_pool(pool->id());
   layout.set_generation(command.has_layout_generation() ? command.layout_generation()

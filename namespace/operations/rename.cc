@@ -32,7 +32,7 @@ Status CheckFlags(uint32_t flags) {
   if ((flags & ~(kNoReplace | kExchange)) == 0 && flags != (kNoReplace | kExchange)) {
     return OkStatus();
   }
-  return Status::Error(ErrorCode::kInvalidArgument, "rename flags {:#x}", flags);
+  return Status::Error(ErrorCode::kInvalidArgument, "invalid rename flags {:#x}", flags);
 }
 
 Result<Move> LoadMove(const v1::RenameRequest& request, const MetadataTransaction& txn) {
@@ -71,12 +71,12 @@ Status CheckNoLoop(Move& move, uint32_t flags, const MetadataTransaction& txn) {
   if (IsDirectory(move.source)) {
     ASSIGN_OR_RETURN(const bool loop,
                      IsWithin(move.to_parent(), move.source.attributes().inode(), txn));
-    if (loop) return Status(ErrorCode::kInvalidArgument, "a directory would move below itself");
+    if (loop) return Status(ErrorCode::kInvalidArgument, "cannot move a directory into itself");
   }
   if ((flags & kExchange) != 0 && move.target && IsDirectory(*move.target)) {
     ASSIGN_OR_RETURN(const bool loop,
                      IsWithin(move.from_parent, move.target->attributes().inode(), txn));
-    if (loop) return Status(ErrorCode::kInvalidArgument, "a directory would move below itself");
+    if (loop) return Status(ErrorCode::kInvalidArgument, "cannot move a directory into itself");
   }
   return OkStatus();
 }
@@ -102,11 +102,13 @@ Status CheckTarget(const Move& move, const MetadataTransaction& txn) {
   if (!move.target) return OkStatus();
   const uint64_t target = move.target->attributes().inode();
   if (IsDirectory(move.source) && !IsDirectory(*move.target)) {
-    return Status::Error(ErrorCode::kNotDirectory, "a directory over inode {}", target);
+    return Status::Error(ErrorCode::kNotDirectory,
+                         "cannot overwrite non-directory inode {} with a directory", target);
   }
   if (!IsDirectory(*move.target)) return OkStatus();
   if (!IsDirectory(move.source)) {
-    return Status::Error(ErrorCode::kIsDirectory, "a file over directory {}", target);
+    return Status::Error(ErrorCode::kIsDirectory,
+                         "cannot overwrite directory {} with a non-directory", target);
   }
   ASSIGN_OR_RETURN(const bool empty, IsEmptyDirectory(txn, InodeId(target)));
   if (!empty || move.target->attributes().snapshots() > 0) {
@@ -190,9 +192,12 @@ Result<v1::Outcome> Rename(const v1::Command& command, MetadataTransaction& txn)
   const bool exchange = (request.flags() & kExchange) != 0;
   RETURN_IF_ERROR(CheckFlags(request.flags()));
   ASSIGN_OR_RETURN(Move move, LoadMove(request, txn));
-  if (exchange && !move.target) return Fail(ErrorCode::kNotFound, "nothing to exchange with");
+  if (exchange && !move.target) {
+    return Fail(ErrorCode::kNotFound, "the target of the exchange does not exist");
+  }
   if ((request.flags() & kNoReplace) != 0 && move.target) {
-    return Fail(ErrorCode::kExists, "the name is taken in directory {}", request.new_parent());
+    return Fail(ErrorCode::kExists, "the name already exists in directory {}",
+                request.new_parent());
   }
   if (move.replaces_itself()) return v1::Outcome();  // two names of one file: nothing happens
   RETURN_IF_ERROR(CheckNoLoop(move, request.flags(), txn));

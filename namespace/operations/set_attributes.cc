@@ -14,9 +14,12 @@ namespace {
 
 Status CheckMode(const v1::SetAttributesRequest& request, const v1::InodeRecord& inode) {
   if (!request.has_mode()) return OkStatus();
-  if (IsSymlink(inode)) return Status(ErrorCode::kNotSupported, "chmod of a symbolic link");
+  if (IsSymlink(inode)) {
+    return Status(ErrorCode::kNotSupported, "cannot change the mode of a symbolic link");
+  }
   if (IsOwner(inode.attributes(), request.caller())) return OkStatus();
-  return Status::Error(ErrorCode::kPermission, "chmod of inode {}", request.inode());
+  return Status::Error(ErrorCode::kPermission, "cannot change the mode of inode {}",
+                       request.inode());
 }
 
 // chown(2) that names nobody new. Kernels also ask so, in the name of whoever is about to write,
@@ -50,7 +53,8 @@ Status CheckOwnership(const v1::SetAttributesRequest& request, const v1::InodeRe
       !request.has_gid() ||
       (owner && (request.gid() == attributes.gid() || InGroup(caller, request.gid())));
   if (uid_ok && gid_ok) return OkStatus();
-  return Status::Error(ErrorCode::kPermission, "chown of inode {}", request.inode());
+  return Status::Error(ErrorCode::kPermission, "cannot change the ownership of inode {}",
+                       request.inode());
 }
 
 Status CheckTimes(const v1::SetAttributesRequest& request, const v1::InodeRecord& inode) {
@@ -62,7 +66,8 @@ Status CheckTimes(const v1::SetAttributesRequest& request, const v1::InodeRecord
   // As Linux has it: whoever may write may set both to now, and nothing else.
   const bool touch = request.access_time_now() && request.modify_time_now();
   if (chosen || !touch) {
-    return Status::Error(ErrorCode::kPermission, "times of inode {}", request.inode());
+    return Status::Error(ErrorCode::kPermission, "cannot change the timestamps of inode {}",
+                         request.inode());
   }
   return CheckAccess(inode.attributes(), request.caller(), kMayWrite);
 }
@@ -70,10 +75,12 @@ Status CheckTimes(const v1::SetAttributesRequest& request, const v1::InodeRecord
 Status CheckSize(const v1::SetAttributesRequest& request, const v1::InodeRecord& inode) {
   if (!request.has_size()) return OkStatus();
   if (IsDirectory(inode)) {
-    return Status::Error(ErrorCode::kIsDirectory, "truncation of inode {}", request.inode());
+    return Status::Error(ErrorCode::kIsDirectory, "cannot truncate inode {}: not a regular file",
+                         request.inode());
   }
   if (!IsRegularFile(inode)) {
-    return Status::Error(ErrorCode::kInvalidArgument, "truncation of inode {}", request.inode());
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "cannot truncate inode {}: not a regular file", request.inode());
   }
   if (request.by_open_handle()) return OkStatus();
   return CheckAccess(inode.attributes(), request.caller(), kMayWrite);

@@ -14,9 +14,12 @@ namespace {
 
 Status CheckRequest(const v1::SetXattrRequest& request, const v1::Attributes& attributes) {
   const bool odd_flags = (request.flags() & ~uint32_t{XATTR_CREATE | XATTR_REPLACE}) != 0;
-  if (odd_flags) return Status::Error(ErrorCode::kInvalidArgument, "flags {}", request.flags());
+  if (odd_flags) {
+    return Status::Error(ErrorCode::kInvalidArgument, "invalid setxattr flags {}", request.flags());
+  }
   if (request.value().size() > kMaxXattrBytes) {
-    return Status::Error(ErrorCode::kTooLarge, "a value of {} bytes", request.value().size());
+    return Status::Error(ErrorCode::kTooLarge, "the extended attribute value is {} bytes long",
+                         request.value().size());
   }
   const Status allowed = CheckXattr(attributes, request.caller(), request.name(), XattrUse::kWrite);
   // Kernels take it off in the name of whoever is about to write to the file.
@@ -50,7 +53,8 @@ Result<bool> ChangeAcl(const v1::SetXattrRequest& request, v1::Attributes& attri
   }
   if (!S_ISDIR(attributes.mode())) {
     if (acl.empty()) return false;
-    return Fail(ErrorCode::kAccessDenied, "a default ACL of inode {}", request.inode());
+    return Fail(ErrorCode::kAccessDenied, "cannot set a default ACL on inode {}: not a directory",
+                request.inode());
   }
   if (acl.empty() && attributes.default_acl().empty()) return false;
   attributes.set_default_acl(AclBytes(acl));

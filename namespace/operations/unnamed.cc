@@ -14,9 +14,12 @@ bool MakesUnnamed(const v1::CreateRequest& request) {
 
 Result<v1::InodeRecord> LoadParentOfUnnamed(const MetadataTransaction& txn,
                                             const v1::CreateRequest& request) {
-  if (!request.name().empty()) return Fail(ErrorCode::kInvalidArgument, "O_TMPFILE with a name");
+  if (!request.name().empty()) {
+    return Fail(ErrorCode::kInvalidArgument, "an O_TMPFILE file cannot have a name");
+  }
   if (request.id().session() == 0) {
-    return Fail(ErrorCode::kInvalidArgument, "a file without a name needs a session that holds it");
+    return Fail(ErrorCode::kInvalidArgument,
+                "an unnamed file requires a session that holds it open");
   }
   ASSIGN_OR_RETURN(v1::InodeRecord parent, LoadDirectory(txn, InodeId(request.parent())));
   RETURN_IF_ERROR(CheckAccess(parent.attributes(), request.caller(), kMayWrite | kMayExecute));

@@ -36,7 +36,8 @@ Status PutXattr(std::string_view name, std::string_view value, v1::InodeRecord& 
         }));
   }
   if (sizes.list > kMaxXattrListBytes - kRoomForAclNames || sizes.total > kMaxXattrTotalBytes) {
-    return Status::Error(ErrorCode::kNoSpace, "{} bytes of extended attributes of inode {}",
+    return Status::Error(ErrorCode::kNoSpace,
+                         "{} bytes of extended attributes exceed the limit for inode {}",
                          sizes.total, id);
   }
   v1::XattrRecord row;

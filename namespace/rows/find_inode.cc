@@ -15,13 +15,13 @@ constexpr size_t kMaxPathBytes = 4096;
 Result<InodeId> FindChild(const ReadView& view, InodeId parent, std::string_view name,
                           std::string_view path) {
   ASSIGN_OR_RETURN(const auto directory, LoadRow<v1::InodeRecord>(view, schema::InodeKey(parent)));
-  if (!directory) return Fail(ErrorCode::kNotFound, "no file {}", Printable(path));
+  if (!directory) return Fail(ErrorCode::kNotFound, "{} does not exist", Printable(path));
   if (!S_ISDIR(directory->attributes().mode())) {
-    return Fail(ErrorCode::kNotDirectory, "{} leads through a file", Printable(path));
+    return Fail(ErrorCode::kNotDirectory, "a component of {} is not a directory", Printable(path));
   }
   ASSIGN_OR_RETURN(const auto entry,
                    LoadRow<v1::DentryRecord>(view, schema::DentryKey(parent, name)));
-  if (!entry) return Fail(ErrorCode::kNotFound, "no file {}", Printable(path));
+  if (!entry) return Fail(ErrorCode::kNotFound, "{} does not exist", Printable(path));
   return InodeId(entry->inode());
 }
 
@@ -34,7 +34,9 @@ Result<InodeId> Resolve(const ReadView& view, std::string_view path, std::vector
   for (std::string_view rest = path; !rest.empty();) {
     const size_t end = std::min(rest.find('/'), rest.size());
     const std::string_view name = rest.substr(0, end);
-    if (name == "..") return Fail(ErrorCode::kInvalidArgument, "'..' in {}", Printable(path));
+    if (name == "..") {
+      return Fail(ErrorCode::kInvalidArgument, "path {} must not contain '..'", Printable(path));
+    }
     if (!name.empty() && name != ".") {
       passed.push_back(inode);
       ASSIGN_OR_RETURN(inode, FindChild(view, inode, name, path));

@@ -6,19 +6,19 @@ namespace cairn {
 
 Status ParseRow(std::string_view key, std::string_view value, google::protobuf::MessageLite& row) {
   if (row.ParseFromArray(value.data(), static_cast<int>(value.size()))) return OkStatus();
-  return Status::Error(ErrorCode::kCorruption, "a row of kind '{}' does not parse as {}",
+  return Status::Error(ErrorCode::kCorruption, "cannot parse a metadata row of kind '{}' as {}",
                        key.substr(0, 1), row.GetTypeName());
 }
 
 Result<v1::InodeRecord> LoadInode(const ReadView& view, InodeId inode) {
   ASSIGN_OR_RETURN(auto row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
-  if (!row) return Fail(ErrorCode::kStaleHandle, "inode {} is gone", inode);
+  if (!row) return Fail(ErrorCode::kStaleHandle, "inode {} no longer exists", inode);
   return *std::move(row);
 }
 
 Result<v1::InodeRecord> LoadDirectory(const ReadView& view, InodeId inode) {
   ASSIGN_OR_RETURN(auto row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
-  if (!row) return Fail(ErrorCode::kNotFound, "directory {} is gone", inode);
+  if (!row) return Fail(ErrorCode::kNotFound, "directory {} no longer exists", inode);
   if (!IsDirectory(*row)) return Fail(ErrorCode::kNotDirectory, "inode {}", inode);
   return *std::move(row);
 }
@@ -39,7 +39,7 @@ Result<std::optional<v1::DentryRecord>> FindEntry(const ReadView& view, InodeId 
 
 Result<v1::DentryRecord> LoadEntry(const ReadView& view, InodeId parent, std::string_view name) {
   ASSIGN_OR_RETURN(auto entry, FindEntry(view, parent, name));
-  if (!entry) return Fail(ErrorCode::kNotFound, "no entry of this name in directory {}", parent);
+  if (!entry) return Fail(ErrorCode::kNotFound, "no such entry in directory {}", parent);
   return *std::move(entry);
 }
 

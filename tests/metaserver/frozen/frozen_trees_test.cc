@@ -114,7 +114,7 @@ TEST_F(FrozenTreesTest, RuleF1WhatIsBeingWrittenCannotBeFrozen) {
   const uint64_t inode = Create("t/d", "busy", session_);
   const auto refused = Transact(RequestOf({Freeze()}));
   ASSERT_EQ(CodeOf(refused), Code::kTextBusy);
-  EXPECT_THAT(refused.error().message(), HasSubstr("busy in it is being written"));
+  EXPECT_THAT(refused.error().message(), HasSubstr("busy in the tree is being written"));
   ASSERT_EQ(CommitWrite(inode, session_, /*last=*/true), Code::kOk);
   EXPECT_EQ(Try({Freeze()}), Code::kOk);
 }

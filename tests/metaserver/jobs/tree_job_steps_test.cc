@@ -251,7 +251,7 @@ TEST_F(TreeJobTest, AUserOwnsAClonePlainlyAndMustBeAbleToReadAllOfIt) {
   EXPECT_EQ(Copy(fs_.Resolve("/s/e"), "/to", "devices"), Code::kPermission);
   fs_.Chmod("/s/a/b/empty", 0600);
   EXPECT_EQ(Copy(fs_.Resolve("/s/a"), "/to", "secret"), Code::kAccessDenied);
-  EXPECT_THAT(Job().message(), HasSubstr("b/empty: user 5 may not read"));
+  EXPECT_THAT(Job().message(), HasSubstr("b/empty: user 5 has no read permission"));
   order_.set_keeps_owners(true);
   ASSERT_EQ(Copy(RootOf(Take(fs_.Resolve("/s"))), "/to", "restored"), Code::kOk);
   EXPECT_EQ(fs_.Stat("/to/restored/big").uid(), 0u);

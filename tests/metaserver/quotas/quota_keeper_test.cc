@@ -163,7 +163,7 @@ TEST(QuotaVersionTest, QuotasWaitForTheUpgradeAndTheCount) {
   command.mutable_set_quota()->mutable_change()->set_inodes(1);
   EXPECT_THAT(fs.Apply(fs.Complete(command)).message(), ::testing::HasSubstr("upgrade finalize"));
   fs.Finalize();
-  EXPECT_THAT(fs.Apply(fs.Complete(command)).message(), ::testing::HasSubstr("count of all files"));
+  EXPECT_THAT(fs.Apply(fs.Complete(command)).message(), ::testing::HasSubstr("the initial scan"));
   fs.Count(UINT32_MAX);
   EXPECT_EQ(fs.Run(command), Code::kOk);
 }
@@ -266,7 +266,7 @@ TEST_F(QuotaTest, TheCensusFindsTheLargestAndHealthNamesNoPathInPublic) {
   EXPECT_TRUE(ValueOf(CountRoom(*fs_.store().View(), Now(), 2)).is_partial());
   for (v1::HealthItem& item : DiagnoseQuotas(overview.room())) *overview.add_health() = item;
   ASSERT_EQ(overview.health_size(), 22);
-  EXPECT_EQ(overview.health(20).text(), "2 more like these");
+  EXPECT_EQ(overview.health(20).text(), "2 more in the same state");
   EXPECT_EQ(overview.health(21).code() + " " + overview.health(21).subject(),
             "QUOTA_NEARLY_FULL directory /a");
   HideRoomPaths(overview);

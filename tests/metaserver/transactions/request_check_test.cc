@@ -42,22 +42,22 @@ TEST_F(RequestCheckTest, WhatIsTooLargeIsRefusedAtOnce) {
   }
   EXPECT_EQ(Try(steps), Code::kOk);
   steps.push_back(Put("more"));
-  EXPECT_THAT(Refusal(steps), HasSubstr("at most 128 steps"));
-  EXPECT_THAT(Refusal(RequestOf({}, Conditions(129))), HasSubstr("as many conditions"));
+  EXPECT_THAT(Refusal(steps), HasSubstr("limited to 128 steps"));
+  EXPECT_THAT(Refusal(RequestOf({}, Conditions(129))), HasSubstr("and 128 conditions"));
   EXPECT_THAT(Refusal({Put("a", std::string(4097, 'x'))}), HasSubstr("4097 bytes"));
   EXPECT_EQ(Try({Put(std::string(256, 'n'))}), Code::kNameTooLong);
-  EXPECT_THAT(Refusal({Sequential(std::string(240, 'n'))}), HasSubstr("no room for the number"));
+  EXPECT_THAT(Refusal({Sequential(std::string(240, 'n'))}), HasSubstr("too long to append"));
 }
 
 TEST_F(RequestCheckTest, WhatIsMalformedIsRefusedWithItsCause) {
-  EXPECT_THAT(Refusal({Put("a/../../b")}), HasSubstr("leaves the directory"));
-  EXPECT_THAT(Refusal({From(v1::Step::LINK, "/etc", "a")}), HasSubstr("leaves the directory"));
-  EXPECT_THAT(Refusal({Put("a"), Remove("./a/")}), HasSubstr("named twice"));
-  EXPECT_THAT(Refusal({Put(".")}), HasSubstr("no name"));
-  EXPECT_THAT(Refusal({Get("a"), Put("b")}), HasSubstr("either gets or changes"));
-  EXPECT_THAT(Refusal({Do(v1::Step::EXPIRE, "a")}), HasSubstr("no such step"));
-  EXPECT_THAT(Refusal({Do(v1::Step::FREEZE, "", 3601)}), HasSubstr("to an hour"));
-  EXPECT_THAT(Refusal(RequestOf({Put("a")}, {IfTag("a", "")})), HasSubstr("no tag"));
+  EXPECT_THAT(Refusal({Put("a/../../b")}), HasSubstr("outside the directory"));
+  EXPECT_THAT(Refusal({From(v1::Step::LINK, "/etc", "a")}), HasSubstr("outside the directory"));
+  EXPECT_THAT(Refusal({Put("a"), Remove("./a/")}), HasSubstr("specified twice"));
+  EXPECT_THAT(Refusal({Put(".")}), HasSubstr("no file name"));
+  EXPECT_THAT(Refusal({Get("a"), Put("b")}), HasSubstr("combine gets with changes"));
+  EXPECT_THAT(Refusal({Do(v1::Step::EXPIRE, "a")}), HasSubstr("unknown step type"));
+  EXPECT_THAT(Refusal({Do(v1::Step::FREEZE, "", 3601)}), HasSubstr("and 1 hour"));
+  EXPECT_THAT(Refusal(RequestOf({Put("a")}, {IfTag("a", "")})), HasSubstr("invalid tag"));
   EXPECT_THAT(Refusal(TransactionOf({Ephemeral("a")})), HasSubstr("needs a session"));
 }
 
