@@ -62,6 +62,8 @@ void AddLockVerbs(CLI::App& app, Action& chosen) {
 }
 
 void AddDiagnosisVerbs(CLI::App& app, Action& chosen) {
+  AddStatsVerb(app, chosen);
+  AddDoctorVerb(app, chosen);
   AddBenchVerb(app, chosen);
   CLI::App& log = *app.add_subcommand("log", "Change the log level of servers and mounts");
   log.require_subcommand(1);
@@ -188,8 +190,6 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddHealthVerb(app, chosen);
   AddDfVerb(app, chosen);
   AddTopVerb(app, chosen);
-  AddStatsVerb(app, chosen);
-  AddDoctorVerb(app, chosen);
   for (const FileVerb& verb : kFileVerbs) verb.second(app, chosen);
   AddEventsVerb(app, chosen);
   AddFsckVerb(app, chosen);

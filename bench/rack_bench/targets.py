@@ -120,7 +120,7 @@ class Cairn(Target):
         events = json.loads(self._ask("events", "--json"))
         counts = collections.Counter(event["code"] for event in events)
         # The event list samples once a second, and so can miss a short exclusion.
-        counts["SHUNNED"] = sum(self.rack.log(f"{host}-metaserver").count("chunkserver shunned")
+        counts["SHUNNED"] = sum(self.rack.log(f"{host}-metaserver").count("chunkserver fenced")
                                 for host in SERVERS[:3])
         return counts
 

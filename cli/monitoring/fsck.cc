@@ -109,7 +109,7 @@ void PrintSummary(const v1::CheckChunksResponse& all, const FilesAtRisks& risks,
   for (const v1::FilesAtRisk& files : risks) console.out << FilesAtRiskText(files);
   const std::string counts = CountsText(all);
   const bool saw_all = all.silent_servers().empty() && risks.empty() && sums.wrong_sums() == 0;
-  const char* const clean = saw_all ? "no problems found" : "no errors in these chunks";
+  const char* const clean = saw_all ? "all is well" : "no errors in these chunks";
   console.out << Seen(all) << ": " << (counts.empty() ? clean : counts) << "\n";
   const bool orphans = counts.find("ORPHAN") != std::string::npos;
   if (orphans && !repair) {

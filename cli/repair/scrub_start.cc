@@ -107,7 +107,7 @@ std::string ScrubVerdict(const ScrubLook& look) {
   if (look.has_old_server) {
     troubles.emplace_back("servers older than 0.4 miss diverged replicas; upgrade and scrub again");
   }
-  if (troubles.empty()) troubles.emplace_back("no problems found");
+  if (troubles.empty()) troubles.emplace_back("all is well");
   return fmt::format("read {} on {}: {}", FormatBytes(look.step.done),
                      CountText(look.up_servers, "server"), fmt::join(troubles, ", and "));
 }

@@ -137,7 +137,7 @@ Result<ExitCode> RunSnapshotLs(SnapshotLsOptions options, const Console& console
   const Status listed = options.all ? ListAllDirectories(options, mount, console)
                                     : ListOneDirectory(options, mount, console);
   if (listed.ok()) return ExitCode::kOk;
-  return Fail(listed.code(), "{}: {}", QuotedPath(options.directory), listed.message());
+  return Fail(PrefixWithPath(options.directory, listed));
 }
 
 }  // namespace

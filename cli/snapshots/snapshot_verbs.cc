@@ -29,8 +29,7 @@ struct TreeSnapshotOptions {
 };
 
 Status AboutDirectory(const TreeSnapshotOptions& options, const Status& status) {
-  if (status.ok()) return status;
-  return Status::Error(status.code(), "{}: {}", QuotedPath(options.directory), status.message());
+  return PrefixWithPath(options.directory, status);
 }
 
 Result<ExitCode> RunSnapshotCreate(const TreeSnapshotOptions& options, const MountCaller& mount,

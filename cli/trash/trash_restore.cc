@@ -356,7 +356,7 @@ Result<ExitCode> RunTrashRestore(const TrashRestoreOptions& options, const Conso
   for (const std::string& path : options.paths) {
     Result<PathUndo> undo = PrepareUndo(ResolveInRemovedDirectory(path), options.to, criteria);
     if (!undo) {
-      return Fail(undo.error().code(), "{}: {}{}", Printable(path), undo.error().message(),
+      return Fail(undo.error().code(), "{}{}", PrefixWithPath(path, undo.error()).message(),
                   options.paths.size() > 1 ? ", so none of the paths was restored" : "");
     }
     if (undo->choice.chosen.empty()) {

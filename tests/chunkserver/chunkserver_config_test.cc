@@ -64,20 +64,19 @@ TEST(ChunkserverConfigTest, OneProcessMayHaveSeveralDisks) {
 
 TEST(ChunkserverConfigTest, DisksAreNamedInOneWayOnly) {
   EXPECT_EQ(RefusalOf("directory = \"/a\"\ndirectories = [\"/b\"]"),
-            "c.toml:3:15: either 'directory' or 'directories', not both");
-  EXPECT_EQ(RefusalOf("directories = []"), "c.toml:2:15: 'directories' names no directory");
+            "c.toml:3:15: set either 'directory' or 'directories', not both");
+  EXPECT_EQ(RefusalOf("directories = []"), "c.toml:2:15: 'directories' must not be empty");
   EXPECT_EQ(RefusalOf(""), "accepted");
 }
 
 TEST(ChunkserverConfigTest, TwoDisksAreTwoPlaces) {
   EXPECT_EQ(RefusalOf("directories = [\"/a\", \"/b\", \"/x/../a/\"]"),
-            "c.toml:2:28: '/x/../a/' is named twice");
+            "c.toml:2:28: '/x/../a/' is listed twice");
   EXPECT_EQ(RefusalOf("directories = [\"/a/b\", \"/a\"]"),
-            "c.toml:2:24: '/a/b' and '/a' lie one in the other");
+            "c.toml:2:24: '/a/b' and '/a' must not be nested");
   EXPECT_EQ(RefusalOf("directories = [\"/\", \"/a\"]"),
-            "c.toml:2:21: '/' and '/a' lie one in the other");
-  EXPECT_EQ(RefusalOf("directories = [\"/a\", \"\"]"),
-            "c.toml:2:22: a directory's name is empty");
+            "c.toml:2:21: '/' and '/a' must not be nested");
+  EXPECT_EQ(RefusalOf("directories = [\"/a\", \"\"]"), "c.toml:2:22: a directory path is empty");
   EXPECT_EQ(RefusalOf("directories = [\"/ab\", \"/a\"]"), "accepted");
 }
 

@@ -188,8 +188,8 @@ TEST_F(AppTest, HealthSaysOnceForEachCodeWhatToDoButNotToAScript) {
     health_->add_items()->set_code(code);
   }
   EXPECT_EQ(Ask({"health", "--advice"}), 0);
-  EXPECT_THAT(out_.str(), testing::EndsWith(
-      "\n\nWhat to do:\n  FULL: Delete files, or add a disk or a chunkserver.\n"));
+  EXPECT_THAT(out_.str(),
+              testing::EndsWith("\n\nWhat to do:\n  FULL: Delete files or add disks.\n"));
   EXPECT_EQ(Ask({"health"}), 0);
   EXPECT_THAT(out_.str(), testing::Not(HasSubstr("What to do")));
 }

@@ -38,7 +38,7 @@ TEST_F(UsageTest, TheHelpListsTheVerbsInGroups) {
 
 TEST_F(UsageTest, TheHelpNamesValuesAndDefaultsInPlainWords) {
   EXPECT_EQ(Type({"status", "--help"}), 0);
-  EXPECT_THAT(out_.str(), testing::ContainsRegex("--every SECONDS +Seconds between two pictures "
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("--every SECONDS +Refresh interval in seconds "
                                                  ".default 1.; needs --watch\n"));
   EXPECT_EQ(Type({"dev", "up", "--help"}), 0);
   EXPECT_THAT(out_.str(), testing::ContainsRegex("[(]default\\s+~/.local/state/cairn/dev"));

@@ -65,7 +65,7 @@ def assert_absent_server_blocks(cluster, old):
         assert refused.returncode == 6, refused
         assert (refused.stdout + refused.stderr).endswith(
             f"the cluster has version {old} and cannot be raised to {NEW_VERSION} yet:\n"
-            f"  metaserver {follower} on 127.0.0.1 does not answer: start it or remove it\n")
+            f"  metaserver {follower} on 127.0.0.1 is unreachable: start it or remove it\n")
     cluster.start("meta", follower)
     cluster.wait_full()
     assert cluster.formats() == {old}
@@ -99,7 +99,7 @@ def assert_counts_once(cluster):
 
 
 def assert_trash_is_off_until_it_is_set(cluster):
-    assert "is not kept" in run(NEW / "cairn", "trash", "ls", cluster.mount).stdout
+    assert "are not kept" in run(NEW / "cairn", "trash", "ls", cluster.mount).stdout
     run(NEW / "cairn", "trash", "set", cluster.mount, "--keep", "1d")
     path = cluster.mount / "stored/two-copies/file"
     before = path.read_bytes()

@@ -115,7 +115,7 @@ def a_clone_takes_no_part_and_is_named(cluster):
     cluster.start("meta", 4)
     assert cluster.frames[original] in wait_for(cluster, "META_CLONED")[0]["subject"]
     log = cluster.root / "log/meta4.log"
-    wait_until(lambda: "runs on a copy" in log.read_text(), 30, "the clone to say what it is")
+    wait_until(lambda: "is a clone of" in log.read_text(), 30, "the clone to say what it is")
     cluster.kill("meta", original)
     cluster.write_round()
     cluster.assert_files_whole()

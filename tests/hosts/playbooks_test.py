@@ -126,7 +126,7 @@ def wipe_needs_the_name_and_leaves_no_data(cluster):
 
 def no_cluster_is_founded_without_all_its_chunkservers(cluster):
     cluster.metaservers = ["node1"]
-    cluster.expect_refusal("only when every chunkserver was reached", "site", "--limit node1")
+    cluster.expect_refusal("until every chunkserver is inspected", "site", "--limit node1")
     cluster.play("wipe", "--limit node1", confirm="trial")
 
 

@@ -14,7 +14,8 @@ ADVICE = re.compile(
     rf"(?<!not )(?<!never )(?<!an )\b(?:empty|wipe|erase|discard|reformat|replace) "
     rf"(?:it\b|them\b|(?:the|this|that|its|their|these) {PLACE})"
     rf"|\bgive (?:it|them|the {PLACE}) up\b|\bgive up what\b|(?<!not use `)(?<!without `)--give-up "
-    r"|\brun wipe\.yml|--wipe' removes|gone for good with --without", re.IGNORECASE)
+    r"|\brun wipe\.yml|--wipe' removes|lost disks with --without"
+    r"|accept the loss for each disk", re.IGNORECASE)
 STORAGE = re.compile(r"disk|director|server|wipe", re.IGNORECASE)
 CERTIFICATES = re.compile(r"certificate|cairn tls|--ca-dir")
 # The first is for a chunkserver's disk, the second for a metaserver's, the third for a restore.

@@ -83,7 +83,7 @@ class TeamCluster:
 
     def count_moves(self) -> int:
         """How often the leaders have changed the members of placement groups."""
-        return sum(log.read_text(errors="replace").count("placement groups moved on")
+        return sum(log.read_text(errors="replace").count("placement groups updated")
                    for log in self.logs.glob("meta*.log"))
 
     def count_elections(self) -> int:

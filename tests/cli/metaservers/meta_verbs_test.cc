@@ -294,7 +294,7 @@ TEST_F(MetaVerbsTest, StatusHasTheMetaserversAndStaysBelowTwoSeconds) {
   EXPECT_EQ(Ask({"status"}), 0) << err_.str();
   EXPECT_FALSE(limit.Passed());
   EXPECT_THAT(out_.str(),
-              HasSubstr("as seen by metaserver 3 (follower), which last heard a leader 1.5 s ago"));
+              HasSubstr("as seen by metaserver 3 (follower), last leader contact 1.5 s ago"));
   EXPECT_THAT(out_.str(), HasSubstr("groups: not known without a leader"));
   EXPECT_THAT(out_.str(), Not(HasSubstr("down 0.0 s")));
   EXPECT_EQ(Ask({"status", "--json"}), 0);

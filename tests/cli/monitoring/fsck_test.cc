@@ -56,7 +56,7 @@ class FsckTest : public FleetTest {
 
 TEST_F(FsckTest, ACleanClusterIsZeroAndNothingFound) {
   EXPECT_EQ(Ask({"fsck"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "7 stored chunks checked: no problems found\n");
+  EXPECT_EQ(out_.str(), "7 stored chunks checked: all is well\n");
   EXPECT_FALSE(repair_);
 }
 
@@ -64,7 +64,7 @@ TEST_F(FsckTest, GoesThroughAllPages) {
   pages_ = 3;
   EXPECT_EQ(Ask({"fsck"}), 0) << err_.str();
   EXPECT_THAT(asked_, ElementsAre(0, 100, 200));
-  EXPECT_THAT(out_.str(), HasSubstr("21 stored chunks checked: no problems found\n"));
+  EXPECT_THAT(out_.str(), HasSubstr("21 stored chunks checked: all is well\n"));
 }
 
 TEST_F(FsckTest, WhatIsWrongIsATableAndSeven) {

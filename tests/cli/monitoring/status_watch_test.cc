@@ -52,7 +52,7 @@ TEST_F(StatusWatchTest, AnOutageIsAPictureToo) {
   for (int number = 1; number <= 3; ++number) group_.Stop(number);
   out_.When("{\"error\"", [] { std::raise(SIGINT); });
   EXPECT_EQ(Ask({"status", "--watch", "--json"}), 130);
-  EXPECT_THAT(out_.str(), StartsWith("{\"error\":\"no metaserver answers: "));
+  EXPECT_THAT(out_.str(), StartsWith("{\"error\":\"no metaserver is reachable: "));
 }
 
 TEST_F(StatusWatchTest, EveryNeedsWatch) {

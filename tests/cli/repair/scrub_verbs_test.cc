@@ -88,7 +88,7 @@ TEST_F(ScrubVerbsTest, StartEndsWithAVerdictAlthoughTheNextPassHasBegun) {
     return Orders({{1, 1}, {4, 1}});
   };
   EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 0) << err_.str();
-  EXPECT_EQ(out_.str(), "read 2.0 KiB on 2 servers: no problems found\n");
+  EXPECT_EQ(out_.str(), "read 2.0 KiB on 2 servers: all is well\n");
 }
 
 TEST_F(ScrubVerbsTest, StartDoesNotTakeAServerThatIsNotUpForDone) {

@@ -98,7 +98,8 @@ TEST_F(ConfigVerbsTest, CheckRefusesValuesThatCannotBeMeant) {
 
 TEST_F(ConfigVerbsTest, ADirectoryAsTheSourceOfAMountIsToldItsColon) {
   EXPECT_EQ(Cairn({"mount", "--print-fstab", "/scratch", "/mnt"}),
-            "2 cairn: '/scratch' names no metaserver; did you mean ':/scratch'?\n");
+            "2 cairn: invalid source '/scratch': no metaserver specified; "
+            "did you mean ':/scratch'?\n");
 }
 
 TEST_F(ConfigVerbsTest, WrongUsageEndsWithCodeTwo) {
@@ -113,7 +114,7 @@ TEST_F(ConfigVerbsTest, WrongUsageEndsWithCodeTwo) {
 }
 
 TEST_F(ConfigVerbsTest, AMountOfTheConfiguredClusterNeedsAMountPoint) {
-  const std::string refusal = "2 cairn: say where to mount it: cairn mount :/ MOUNTPOINT\n";
+  const std::string refusal = "2 cairn: missing mount point; usage: cairn mount :/ MOUNTPOINT\n";
   EXPECT_EQ(Cairn({"mount", ":/"}), refusal);
   EXPECT_EQ(Cairn({"mount", "--print-unit", ":/"}), refusal);
 }

@@ -92,7 +92,7 @@ TEST_F(TlsVerbsTest, ACertificateThatOutlastsItsAuthorityGetsAWarning) {
 TEST_F(TlsVerbsTest, WrongUsageWritesNothing) {
   EXPECT_EQ(Issue({"client"}), ExitCode::kUsage);
   EXPECT_EQ(Issue({"client,server", "web"}), ExitCode::kUsage);
-  EXPECT_THAT(err_.str(), HasSubstr("\"server\" is not a role"));
+  EXPECT_THAT(err_.str(), HasSubstr("invalid role \"server\""));
   EXPECT_EQ(Issue({"client", "a b"}), ExitCode::kUsage);
   EXPECT_EQ(Issue({"client", "web", "--host", "a,b"}), ExitCode::kUsage);
   EXPECT_EQ(Issue({"client", "web", "--days", "0"}), ExitCode::kUsage);

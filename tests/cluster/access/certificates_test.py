@@ -176,7 +176,7 @@ def a_host_that_cannot_start_is_in_the_log_of_the_metaserver():
                           for name in ("web/client.crt", "chunk1/chunkserver.crt"))
         server.unlink()
         refused(start_chunkserver, 1, str(server))
-        made.await_line("meta1", f"a certificate of the CA in {authority}")
+        made.await_line("meta1", f"a certificate signed by the CA in {authority}")
 
         for suffix in (".crt", ".key"):
             client.with_suffix(suffix).rename(server.with_suffix(suffix))
@@ -184,7 +184,8 @@ def a_host_that_cannot_start_is_in_the_log_of_the_metaserver():
         made.await_line("meta1", 'the client certificate "web" may not call')
 
         refused(lambda: made.mount_with(client), NOT_FOUND, str(client))
-        made.await_line("meta1", f"has no certificate; it needs one of the CA in {authority}")
+        made.await_line("meta1",
+                        f"has no certificate; it needs one signed by the CA in {authority}")
 
 
 def a_mount_prefers_its_own_certificate_only_if_that_has_a_role():
@@ -260,7 +261,7 @@ def a_metaserver_that_its_peers_would_refuse_is_named():
         made.leader()
         made.cairn("meta", "transfer-leader", 1, check=False)
         made.await_line("meta2", "metaserver refused")
-        made.await_line("meta1", "another metaserver refuses this one")
+        made.await_line("meta1", "rejected by another metaserver")
 
 
 def health_warns_until_the_certificates_are_renewed():

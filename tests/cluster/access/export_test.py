@@ -69,7 +69,7 @@ def the_verbs_say_what_they_did():
         says("set db --path / --json",
              '{"name":"db","path":"/","read_only":false,"squash":"none","anonuid":65534,'
              '"anongid":65534,"changed":true,"ended_sessions":0}\n')
-        says("set db --path /", "db may mount / (read-write, squash none), as before\n")
+        says("set db --path /", "db may mount / (read-write, squash none), unchanged\n")
         says("ls", "NAME  PATH      ACCESS      SQUASH           DIRECTORY\n"
                    "db    /         read-write  none             ok\n"
                    "web   /srv/web  read-only   all to 33:65534  ok\n")
@@ -93,7 +93,7 @@ def the_verbs_say_what_they_did():
         assert_fails(try_mount(cluster, "web", "/srv/web")[1], 3, "was removed")
         assert_fails(export("remove web"), 6, "--force")
         says("remove web --force", "removed the export of web\n"
-             "no export is left: every client certificate may mount everything\n")
+             "no exports remain: every client certificate may mount everything\n")
 
 
 def a_mount_gets_its_export_and_no_more():

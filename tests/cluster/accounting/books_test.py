@@ -142,24 +142,24 @@ def bad_cursors_and_revisions_are_named():
             return cairn("watch", path, "--no-follow", *words)
 
         assert watch("--cursor", cursor).returncode == 0
-        assert_fails(watch("--cursor", cursor, path=other.mount), 6, "and this is cluster")
+        assert_fails(watch("--cursor", cursor, path=other.mount), 6, "but this is cluster")
         assert_fails(watch("--cursor", cursor, path=c.mount), 2, "another directory")
-        assert_fails(watch("--cursor", place / "cursor"), 2, "below the directory")
-        assert_fails(watch("--since", 10**9), 2, "lies in the future")
-        assert_fails(watch("--since", "-1"), 2, "no revision")
-        assert_fails(watch("--only", "touched"), 2, "no kind of change")
+        assert_fails(watch("--cursor", place / "cursor"), 2, "outside the watched directory")
+        assert_fails(watch("--since", 10**9), 2, "is in the future")
+        assert_fails(watch("--since", "-1"), 2, "invalid revision")
+        assert_fails(watch("--only", "touched"), 2, "invalid change kind")
         assert_fails(watch(path=c.root), 2, "not on a Cairn mount")
         assert_fails(watch(path=place / "none"), 3, "none")
-        assert_fails(watch("--cursor", c.root / "none/cursor"), 1, "cannot be saved")
+        assert_fails(watch("--cursor", c.root / "none/cursor"), 1, "cannot save the cursor")
         good = cursor.read_text()
         cursor.write_text(good.replace(" 1 ", " 1 x", 1))
-        assert_fails(watch("--cursor", cursor), 1, "damaged")
+        assert_fails(watch("--cursor", cursor), 1, "corrupt")
         cursor.write_text(good)
-        assert_fails(c.cairn("feed", "--keep", "1K", check=False), 2, "from 1 MiB")
+        assert_fails(c.cairn("feed", "--keep", "1K", check=False), 2, "between 1 MiB")
         c.cairn("feed", "--keep", "1M")
         for number in range(5000):
             (c.mount / f"{number:0>255}").mkdir()
-        assert_fails(watch("--cursor", cursor), 8, "too late")
+        assert_fails(watch("--cursor", cursor), 8, "no longer kept")
         assert cursor.read_text() == good
 
 

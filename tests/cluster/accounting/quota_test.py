@@ -209,17 +209,17 @@ def the_verbs_name_what_is_wrong_and_the_manual_is_true():
             return c.cairn("quota", *words, check=False)
 
         assert "smaller limit of 1.0 GiB" in quota("set", place / "in", "--bytes", "2G").stdout
-        assert "1.0 MiB are in use already" in quota("set", place / "in", "--bytes", "8K").stdout
+        assert "1.0 MiB are already in use" in quota("set", place / "in", "--bytes", "8K").stdout
         assert [one["name"] for one in shown(place / "in/f")] == [f"{place}/in", str(place)]
         assert_fails(quota("set", place / "in/f", "--bytes", "1G"), 1, "not a directory")
-        assert_fails(quota("set", "--path", "/q/in/f", "--bytes", "1G"), 1, "not for a file")
+        assert_fails(quota("set", "--path", "/q/in/f", "--bytes", "1G"), 1, "not to a file")
         assert_fails(quota("set", place, "--bytes", "1,5G"), 2, "invalid size")
-        assert_fails(quota("set", place, "--soft-bytes", "2G"), 2, "above the hard one")
+        assert_fails(quota("set", place, "--soft-bytes", "2G"), 2, "exceeds the hard limit")
         assert_fails(quota("set", place, "--bytes", "none"), 2, "needs a limit")
-        assert_fails(quota("set", place), 2, "give --bytes")
-        assert_fails(quota("set", "--bytes", "1G"), 2, "name a directory")
-        assert_fails(quota("set", "--user", "no such one", "--bytes", "1G"), 2, "knows no user")
-        assert_fails(quota("rm", "--group", "4242"), 3, "group 4242: it has no quota")
+        assert_fails(quota("set", place), 2, "specify --bytes")
+        assert_fails(quota("set", "--bytes", "1G"), 2, "specify a directory")
+        assert_fails(quota("set", "--user", "no such one", "--bytes", "1G"), 2, "unknown user")
+        assert_fails(quota("rm", "--group", "4242"), 3, "group 4242: no quota is set")
         assert_fails(cairn("quota", "show", c.root), 2, "not on a Cairn mount")
 
         # The container sees one directory, and neither the cluster's sockets nor a network.

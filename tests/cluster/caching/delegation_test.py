@@ -60,7 +60,7 @@ def assert_prefix(mount, members):
 def assert_same_outcomes(c):
     for log in (c.directory / "log").glob("*.log"):
         text = log.read_text(errors="replace")
-        assert "another outcome" not in text and "cannot be applied" not in text, log.name
+        assert "different outcomes" not in text and "cannot apply the" not in text, log.name
 
 
 def fsync(path):

@@ -161,7 +161,7 @@ def an_ordinary_user_is_told_to_use_sudo():
             for words in (["du", "--walk", c.mount], ["copies", c.mount],
                           ["status", "--dir", c.directory]):
                 assert_refused(cairn(*words, before=AS_USER), 4,
-                               "this needs an administrator's certificate; use sudo")
+                               "this command requires an administrator's certificate; use sudo")
 
 
 def a_closed_fuse_device_is_named():
@@ -175,9 +175,10 @@ def a_closed_fuse_device_is_named():
                     closed, "setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override"]
         refused = cairn("dev", "up", "--dir", c.directory, "--mount", point, before=shut_out)
         assert_refused(refused, 4,
-                       f"the servers run, but {point} is not mounted: you may not open /dev/fuse")
+                       f"the servers are running, but {point} is not mounted: "
+                       "no permission to open /dev/fuse")
         assert_refused(cairn("mount", "--dir", c.directory, point, before=shut_out), 4,
-                       f"{point} cannot be mounted: you may not open /dev/fuse")
+                       f"{point} cannot be mounted: no permission to open /dev/fuse")
 
 
 def a_peer_that_leaves_during_the_handshake_is_logged_as_that():
@@ -187,7 +188,8 @@ def a_peer_that_leaves_during_the_handshake_is_logged_as_that():
             peer.sendall(b"\x16\x03\x01")  # This is how the first record of TLS begins.
         log = c.directory / "log/meta1.log"
         wait_until(lambda: "connection refused" in log.read_text(), 30, "the line in the log")
-        assert "the peer closed during the handshake" in log.read_text(), log.read_text()
+        assert "the peer closed the connection during the handshake" in log.read_text(), \
+            log.read_text()
 
 
 def mistakes_are_answered_with_what_was_meant():
@@ -195,7 +197,7 @@ def mistakes_are_answered_with_what_was_meant():
         assert_refused(cairn("dev", "up", "--dir", c.root / "other", "--chunk", 2), 2,
                        "--copies 3 (the default) needs 3 chunkservers, not 2; add --copies 2")
         assert_refused(c.cairn("layout", "set", c.root, "--chunk-size", "64MB", check=False), 2,
-                       "give 1M, 2M, 4M ... 64M")
+                       "64MB: must be a power of two from 1M to 64M")
         for refused in (c.cairn("mount", "/scratch", c.root, check=False),
                         run(binaries() / "cairn-fuse", "/scratch", c.root, check=False)):
             assert_refused(refused, 2, "did you mean ':/scratch'?")
@@ -239,7 +241,7 @@ def a_layout_reaches_subdirectories_only_when_asked():
         assert told["subdirectories"]["set"] == "0" != told["subdirectories"]["differing"], told
 
         told = c.cairn("layout", "set", "-R", top, "--copies", 2).stdout
-        assert told.splitlines()[1:] == ["the same holds for 3 subdirectories"], told
+        assert told.splitlines()[1:] == ["also applied to 3 subdirectories"], told
         write(top / "sub/a/b/new", 1 << 20)
         new = where(c, top / "sub/a/b/new")
         assert (new["copies"], new["layout"]["chunk_size"]) == (2, 1 << 20), new
@@ -247,7 +249,7 @@ def a_layout_reaches_subdirectories_only_when_asked():
         assert len(c.cairn("layout", "set", top, "--copies", 2).stdout.splitlines()) == 1
 
         c.cairn("layout", "set", "-R", top, "--inherit")
-        assert "what the cluster gives" in c.cairn("layout", "show", top / "sub/a/b").stdout
+        assert "cluster default" in c.cairn("layout", "show", top / "sub/a/b").stdout
 
 
 def a_layout_does_not_reach_into_another_mount():
@@ -258,7 +260,7 @@ def a_layout_does_not_reach_into_another_mount():
         bound = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" "$1" && shift && exec "$@"',
                  c.mount / "beside", point]
         assert_refused(cairn("layout", "set", "-R", c.mount / "top", "--chunk-size", "1M",
-                             before=bound), 7, f"passed over {point}: something is mounted there")
+                             before=bound), 7, f"skipped {point}: is a mount point")
         sizes = [where(c, c.mount / name)["layout"]["chunk_size"] >> 20
                  for name in ("top/plain", "beside", "beside/inner")]
         assert sizes == [1, 16, 16], sizes

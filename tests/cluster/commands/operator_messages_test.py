@@ -62,11 +62,11 @@ def the_life_of_a_server_is_told():
 
 def a_server_that_is_set_up_wrongly_says_what_to_do():
     with hand_made_cluster(metaservers=1, mounts=0) as c:
-        assert "'ss -lnp' names it" in refusal_of(c, add_chunkserver(c, listen=c.chunks[1]))
+        assert "(see 'ss -lnp')" in refusal_of(c, add_chunkserver(c, listen=c.chunks[1]))
 
         used = add_chunkserver(c)
         (c.directory / f"chunk{used}/data/chunks").mkdir(parents=True)
-        assert "Choose another one, and keep this one" in refusal_of(c, used)
+        assert "Choose another directory, and keep this one" in refusal_of(c, used)
         assert "the directory of a new disk is not empty" in log_of(c, f"chunk{used}")
 
         # It listens on another address, as if on another machine, under the name of the first.

@@ -77,7 +77,7 @@ def a_second_commit_does_not_pass_for_a_retry():
     here, _ = places("retry")
     change = cairn.transaction(here).remove("missing")
     raised(FileNotFoundError, change.commit)
-    assert "no condition and no step" in str(raised(ValueError, change.commit))
+    assert "no conditions or steps" in str(raised(ValueError, change.commit))
 
 
 def what_is_published_outlasts_the_mount_that_has_written_it():
@@ -113,7 +113,8 @@ def what_is_published_outlasts_the_mount_that_has_written_it():
 def a_failure_tells_how_many_jobs_were_put_before_it():
     queue = cairn.Queue.create(places("partly")[0])
     error = raised(TypeError, queue.put_all, ["job"] * 130 + [None])
-    assert error.__notes__ == ["128 jobs were put before that"] and queue.status().ready == 128
+    assert error.__notes__ == ["128 jobs were submitted before the error"]
+    assert queue.status().ready == 128
 
 
 def long_requests_and_replies_travel_in_parts():
@@ -129,8 +130,8 @@ def bad_input_is_refused_with_its_cause():
     here, _ = places("bad")
     change = cairn.transaction(here)
     for data in (b"", LARGE):
-        assert "leaves the directory" in str(raised(OSError, change.put("../out", data).commit))
-    assert "named twice" in str(raised(OSError, change.put("a", "").put("a", "").commit))
+        assert "outside the directory" in str(raised(OSError, change.put("../out", data).commit))
+    assert "specified twice" in str(raised(OSError, change.put("a", "").put("a", "").commit))
     for number in range(129):
         change.mkdir(str(number))
     assert raised(OSError, change.commit).errno == errno.EMSGSIZE

@@ -57,10 +57,10 @@ def mistakes_are_named(c):
     assert_fails(cairn("queue", "create", c.mount), 6, "not empty")
     assert_fails(cairn("queue", "create", c.mount / "no", "--timeout", "0s"), 2, "too short")
     for words in (("put", c.mount, "x"), ("ls", c.mount), ("work", c.mount, "true")):
-        assert_fails(cairn("queue", *words), 2, "is no queue")
+        assert_fails(cairn("queue", *words), 2, "is not a queue")
     assert_fails(cairn("queue", "put", here, "--lines", input="a\n" + "b" * 5000), 1, "line 2")
     assert_fails(cairn("queue", "put", here, "x", "--name", ".x"), 2, "with a dot")
-    assert_fails(cairn("queue", "work", here, "--results", here, "true"), 2, "jobs again")
+    assert_fails(cairn("queue", "work", here, "--results", here, "true"), 2, "become a job")
     assert counts(here) == {} and not (c.mount / "no").exists()
     told("queue", "put", here, "x", "--name", "once")
     assert_fails(cairn("queue", "put", here, "x", "--name", "once"), 9, "exists")

@@ -76,7 +76,7 @@ def a_swap_needs_the_tag_of_the_bytes_that_are_there(c):
         assert_fails(cairn("put", here, "x" * 5000, "--if", tag), 9, "does not have the tag")
     assert not list(c.mount.glob(".cairn-put*")) and here.stat().st_size == 3 << 20
     assert_fails(cairn("put", here, "x", "--if-absent"), 9, "exists")
-    assert_fails(cairn("put", here, "x", "--if", ""), 2, "no tag")
+    assert_fails(cairn("put", here, "x", "--if", ""), 2, "invalid tag")
     tag = told("put", here, "", "--if", told("get", here, "--tag"), input="unread")
     assert json.loads(told("get", there, "--json")) == {"tag": tag, "size": "0", "data": ""}
     here.write_bytes(b"\xff")
@@ -117,17 +117,17 @@ def steps_run_in_order_and_bad_ones_change_nothing(c):
     refused(9, "nothing does not exist", *first, "--if-exists", "d", "--if-exists", "nothing")
     refused(9, "no lock with the token 7", *first, "--if-locked", "hard", 7)
     refused(3, "step 2 (remove nothing)", *first, "--remove", "nothing")
-    refused(2, "leaves the directory", *first, "--put", "../out", "x")
-    refused(2, "leaves the directory", *first, "--put", c.mount / "out", "x")
+    refused(2, "outside the directory", *first, "--put", "../out", "x")
+    refused(2, "outside the directory", *first, "--put", c.mount / "out", "x")
     refused(1, "symbolic link", *first, "--put", "link/out", "x")
-    refused(2, "named twice", *first, "--remove", "./new")
-    refused(1, "more than the 4096", *first, "--put", "big", "x" * 4097)
-    refused(1, "at most 128 steps", *[word for n in range(129) for word in ("--mkdir", n)])
-    refused(2, "no condition and no step")
-    refused(2, "no valid JSON", "--file", "-", input='{"steps": [')
+    refused(2, "specified twice", *first, "--remove", "./new")
+    refused(1, "exceed the limit of 4096", *first, "--put", "big", "x" * 4097)
+    refused(1, "limited to 128 steps", *[word for n in range(129) for word in ("--mkdir", n)])
+    refused(2, "no conditions or steps")
+    refused(2, "invalid JSON", "--file", "-", input='{"steps": [')
     refused(2, "longer than 4 MiB", "--file", "/dev/zero")
     huge = {"steps": [{"kind": "put", "path": "f", "data": "x" * (3 << 20)}]}
-    refused(1, "a mount takes at most", "--file", "-", input=json.dumps(huge))
+    refused(1, "the request is too large", "--file", "-", input=json.dumps(huge))
     assert_fails(cairn("txn", "--rename", place / "hard", c.mounts[1] / "out"), 2, "not on a Cairn")
     assert sorted(place.rglob("*")) == before and not (c.mount / "out").exists()
 
@@ -172,7 +172,7 @@ def an_ordinary_user_changes_only_a_writable_bind_mount(c):
     assert done.returncode == 0 and done.stdout.endswith("y"), done
     assert ((home / "f").stat().st_uid, (home / "f").stat().st_mode & 0o777) == (USER, 0o640)
     assert_fails(contained("rw", "$cairn put roots/f x"), 4, "step 1")
-    assert_fails(contained("rw", "$cairn txn -C . --put ../f x"), 2, "leaves the directory")
+    assert_fails(contained("rw", "$cairn txn -C . --put ../f x"), 2, "outside the directory")
     assert contained("ro", "$cairn get f").stdout == "hello"
     for line in ("put f x", "txn --remove f", "register r x true", "queue put q y", "freeze ."):
         assert_fails(contained("ro", f"$cairn {line}"), 1, "Read-only file system")
@@ -183,9 +183,9 @@ def a_frozen_tree_refuses_changes(c):
     tree = c.mount / "tree"
     tree.mkdir()
     (tree / "f").write_text("old")
-    assert_fails(cairn("freeze", tree, "--notice", "2h"), 2, "a second to an hour")
+    assert_fails(cairn("freeze", tree, "--notice", "2h"), 2, "1 second and 1 hour")
     assert_fails(cairn("thaw", tree), 2, "not frozen")
-    assert "notice of 1 s" in told("freeze", tree, "--notice", "1s")
+    assert "thaw delay of 1 s" in told("freeze", tree, "--notice", "1s")
     assert_fails(cairn("put", tree / "f", "new"), 4, "frozen tree")
     assert json.loads(told("thaw", tree, "--no-wait", "--json"))["thawing"]
     assert told("get", c.mounts[1] / "tree/f") == "old"
@@ -207,7 +207,7 @@ def a_thaw_returns_when_the_tree_can_be_changed():
         (c.mount / "tree").mkdir()
         told("freeze", c.mount / "tree", "--notice", "1s")
         thawed = run(CAIRN, "thaw", c.mount / "tree")
-        assert "waiting up to 6 s" in thawed.stderr and "can be changed again" in thawed.stdout
+        assert "waiting up to 6 s" in thawed.stderr and "is writable again" in thawed.stdout
         (c.mount / "tree/f").write_text("new")
 
 

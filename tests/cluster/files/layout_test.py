@@ -28,7 +28,7 @@ def members(c, path):
 
 
 def make_directories(c):
-    """{copies: directory}: one copy in chunks of 1 MiB, two copies, and what the cluster gives."""
+    """{copies: directory}: one copy in chunks of 1 MiB, two copies, and cluster default."""
     made = {copies: c.mount / name for copies, name in ((1, "one"), (2, "two"), (3, "default"))}
     for directory in made.values():
         directory.mkdir()
@@ -94,7 +94,7 @@ def a_directory_decides_for_what_is_made_in_it():
         assert room(c)[0] == total  # as the default pool's files would find it
         assert "1 copy, chunks of 1.0 MiB" in layout(c, "show", made[1] / "sub").stdout
         layout(c, "set", made[1], "--inherit")
-        assert "what the cluster gives" in layout(c, "show", made[1]).stdout
+        assert "cluster default" in layout(c, "show", made[1]).stdout
         write(made[1] / "after", MIB)
         assert where(c, made[1] / "after")["copies"] == 3
         assert where(c, made[1] / "sub")["copies"] == 1
@@ -119,7 +119,7 @@ def what_makes_no_sense_is_refused():
                 ((c.mount,), "--inherit alone")):
             refused = layout(c, "set", *words, check=False)
             assert refused.returncode != 0 and cause in refused.stderr, (words, refused)
-        assert "what the cluster gives" in layout(c, "show", c.mount).stdout
+        assert "cluster default" in layout(c, "show", c.mount).stdout
         assert len(c.status()["pools"]) == 1
 
 

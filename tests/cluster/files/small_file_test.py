@@ -29,7 +29,7 @@ def small_files_need_no_chunkserver():
             assert (c.mounts[1] / name).read_bytes() == data, name
             assert (c.mounts[1] / name).stat().st_blocks == 8, name
         where = c.cairn("where", c.mounts[0] / "f1").stdout
-        assert "kept by the metaservers" in where, where
+        assert "stored inline on the metaservers" in where, where
         for name in written:
             (c.mounts[1] / name).unlink()
         c.empty_trash(c.mounts[1])

@@ -175,7 +175,7 @@ def a_dead_disk_has_one_name_one_state_and_what_it_held():
         page.wait_for("#health", f"{name} is down")
         assert not re.search("silent|away", page.text("#health"))
         page.wait_for("#health", "What to do: Start it, or check its log")
-        page.wait_for("#health", "What to do: Usually nothing")
+        page.wait_for("#health", "What to do: Repair is automatic")
         page.go("Topology")
         page.wait_for(tile, held)
         assert page.text(f"{tile} b") == name and "down" in page.text(f"{tile} .badge")
@@ -351,7 +351,7 @@ def the_page_outlives_its_own_metaserver_and_then_says_how_old_it_is():
         second = made.leader()
         last, = {1, 2, 3} - {leader, second}
         made.kill("meta", second)
-        page.wait_for("#health", "Too few metaservers answer")
+        page.wait_for("#health", "The metaservers have no quorum")
         page.wait_for("#stale", "The metaservers have no leader. The figures below are")
         made.pause("meta", last)
         page.wait_for("#health", "unknown")

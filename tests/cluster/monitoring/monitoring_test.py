@@ -210,7 +210,7 @@ def a_bundle_has_every_server_and_no_key_and_names_what_is_missing():
 
         made.kill_all_servers()
         files = bundle("partial.tar.gz", 7)
-        assert "no metaserver answers" in files["missing.txt"] and files["host/meta1.log"]
+        assert "no metaserver is reachable" in files["missing.txt"] and files["host/meta1.log"]
 
 
 def an_interrupted_bundle_leaves_no_file():

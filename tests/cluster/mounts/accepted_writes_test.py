@@ -262,7 +262,7 @@ def a_dead_mount_is_unmounted_with_a_warning():
     with cluster(**SMALL) as c, extra_mount(c, "rw") as (point, pid):
         os.kill(pid, signal.SIGKILL)
         wait_until(lambda: not is_running(pid), 10, "the mount process to die")
-        assert "nothing proves" in run(CAIRN, "umount", point).stderr
+        assert "cannot query the mount" in run(CAIRN, "umount", point).stderr
         assert not is_mounted(point)
 
 

@@ -89,7 +89,7 @@ def write_and_sync(directory, number):
 def heartbeat_after(c, chunkserver, moment):
     """When the first one was answered, as the chunkserver's log says."""
     for line in (c.directory / "log" / f"{chunkserver}.log").read_text().splitlines():
-        if "heartbeat is answered again" in line:
+        if "heartbeats resumed" in line:
             answered = datetime.datetime.fromisoformat(line[:26] + "+00:00").timestamp()
             if answered >= moment:
                 return answered
@@ -167,7 +167,7 @@ def a_mount_says_which_server_it_cannot_reach():
         writer = subprocess.Popen([sys.executable, "-c", WRITE_AND_HOLD, c.mount],
                                   stdin=subprocess.PIPE)
         log = c.directory / "log/mount1.log"
-        wait_until(lambda: f"cannot be reached address={c.chunks[4]}" in log.read_text(), 15,
+        wait_until(lambda: f"is unreachable address={c.chunks[4]}" in log.read_text(), 15,
                    "the mount's log to name the server")
         found = wait_until(lambda: [item for item in c.health() if item["code"] == "MOUNT_TROUBLE"],
                            15, "cairn health to tell of it")
@@ -190,7 +190,7 @@ def a_chunkserver_that_reaches_only_the_grpc_port_keeps_its_lease():
         while time.time() < ends:
             assert not c.health_codes(), c.health()
         assert hosts.blocked_packets() > 0
-        assert "heartbeat is not answered" not in log.read_text()[before:]
+        assert "heartbeat failed" not in log.read_text()[before:]
         assert writer.calls and not writer.failures, writer.failures
 
 

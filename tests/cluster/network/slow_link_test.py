@@ -50,7 +50,7 @@ class Network:
         return self.cluster.cairn("events").stdout.count(code)
 
     def count_tests(self) -> int:
-        return sum(log.read_text().count("a speed test has ended")
+        return sum(log.read_text().count("speed test finished")
                    for log in (self.cluster.directory / "log").glob("chunk*.log"))
 
 
@@ -70,7 +70,7 @@ def a_slow_server_is_named_passed_by_replaced_and_taken_back() -> None:
         net.hosts.limit("chunk4", SLOW_MBIT)
         net.write_until(net.slow_texts, "SERVER_SLOW")
         wait_until(lambda: "writes do not wait for it" in net.slow_texts()[0], 20, "it to leave")
-        assert "its link carries" in net.slow_texts()[0]
+        assert "its link transfers" in net.slow_texts()[0]
         assert "slow" in c.cairn("server", "ls").stdout
         disk = net.disk(4)
         assert "slow" in disk and not disk["active_groups"] and disk["syncing_groups"], disk

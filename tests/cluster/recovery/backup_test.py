@@ -125,8 +125,8 @@ def a_restore_lists_a_deleted_file_and_brings_back_the_rest():
         c.empty_trash()
         wait_until(lambda: not is_stored(c, inode), 30, "the chunk to be removed")
         run("umount", c.mount)
-        assert "needs empty ones" in restore(c, file, code=6).stderr
-        assert "no restore waits" in backup(c, "confirm", code=3).stderr
+        assert "requires empty metaservers" in restore(c, file, code=6).stderr
+        assert "no restore is awaiting" in backup(c, "confirm", code=3).stderr
         refuse_bad_files(c, file)
 
         swap_metaservers(c, "old")
@@ -156,9 +156,9 @@ def a_restore_lists_a_deleted_file_and_brings_back_the_rest():
 
 def refuse_bad_files(c, file):
     whole, bad = file.read_bytes(), c.root / "bad"
-    for contents, words in ((whole[:-1], "cut short"), (whole + b"\n", "follows its end"),
-                            (whole[:99] + bytes([whole[99] ^ 1]) + whole[100:], "damaged"),
-                            (b"", "not a backup"), (b"my notes\n", "not a backup")):
+    for contents, words in ((whole[:-1], "is truncated"), (whole + b"\n", "after the end"),
+                            (whole[:99] + bytes([whole[99] ^ 1]) + whole[100:], "is corrupt"),
+                            (b"", "not a metadata"), (b"my notes\n", "not a metadata")):
         bad.write_bytes(contents)
         assert words in verify(bad).stderr and words in restore(c, bad, code=1).stderr, words
     backup(c, "save", bad, code=6)
@@ -246,7 +246,7 @@ def a_cluster_that_moved_on_is_restored_without_a_silent_wrong_byte():
         assert restored["snapshot"] == saved and len(restored["check"]["absent_disks"]) == 3
         for name in ("chunk3", "chunk4"):
             assert c.processes[name].wait(30) != 0
-            assert "start this chunkserver again" in log_of(c, name)
+            assert "restart this chunkserver" in log_of(c, name)
         restart_chunkservers(c, [2, 3, 4])
         wait_for_disks(c, 3)
         before = stored(c)

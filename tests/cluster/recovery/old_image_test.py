@@ -111,7 +111,7 @@ def old_metaservers_serve_nothing_and_the_right_ones_find_all_files():
                    "a disk to replace its stamp")
         before = stored(c)
         swap_metaservers(c, "right", take="image")
-        assert "Put their newest directories back" in await_item(c, "META_OUTDATED")["text"]
+        assert "Restore their newest directories" in await_item(c, "META_OUTDATED")["text"]
         assert c.health_codes() == {"META_OUTDATED"}, c.health()
         refused = c.cairn("mount", c.mount, "-o", "timeout=3s", check=False)
         assert refused.returncode != 0, refused
@@ -197,7 +197,7 @@ def an_old_image_of_the_only_copy_serves_nothing():
         newer = put_back(c, 1, c.root / "image")
         c.start("chunk", 1)
         await_item(c, "LOST")
-        assert "put the newer directory back" in await_item(c, "DISK_OUTDATED")["text"]
+        assert "restore the newer directory" in await_item(c, "DISK_OUTDATED")["text"]
         assert log_of(c, "chunk1").count("joined the cluster") == 1
         c.kill("chunk", 1)
         shutil.rmtree(data_of(c, "chunk1"))

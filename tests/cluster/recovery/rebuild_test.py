@@ -67,9 +67,9 @@ def start_empty(c):
     # A start writes the journal back, so the chunk files stand still only once the server listens.
     for number in c.chunks:
         c.kill("chunk", number)
-        starts = log_of(c, f"chunk{number}").count("chunkserver listens")
+        starts = log_of(c, f"chunk{number}").count("chunkserver listening")
         c.start("chunk", number)
-        wait_until(lambda: log_of(c, f"chunk{number}").count("chunkserver listens") > starts, 30,
+        wait_until(lambda: log_of(c, f"chunk{number}").count("chunkserver listening") > starts, 30,
                    "the chunkserver to listen")
 
 
@@ -133,15 +133,15 @@ def one_metaserver_of_three_is_enough():
         assert "committed after entry" in printed and printed.endswith("--accept 0\n"), printed
         assert (contents_of(source), stored(c)) == before
         assert c.health_codes() == {"RESTORE_PENDING"}
-        assert "cannot learn of it" not in printed, printed
+        assert "cannot fence the old" not in printed, printed
         assert "is in service" in rebuild(c, source, "--accept", 0).stdout
         assert_serves(c, files)
         c.cairn("fsck")
         # This is also what a run finds that was interrupted just before its end.
-        assert "nothing is loaded" in rebuild(c, source, "--accept", 0).stdout
+        assert "nothing was loaded" in rebuild(c, source, "--accept", 0).stdout
         described = run(binaries() / "cairn", "meta", "rebuild", source, check=False)
         assert described.returncode == 6 and "is retired" in described.stderr, described
-        assert "nothing is loaded" in rebuild(c, place(c, 2, "old")).stdout
+        assert "nothing was loaded" in rebuild(c, place(c, 2, "old")).stdout
         assert (place(c, 2, "old") / "retired").exists()
 
 
@@ -244,7 +244,7 @@ def an_interrupted_rebuild_goes_on_and_can_be_abandoned():
         c.kill("meta", 3)
         put_old_back(c, 3)
         start_metaserver(c, 3)
-        assert "still runs at" in rebuild(c, source, "--accept", 0, code=6).stderr
+        assert "is still running at" in rebuild(c, source, "--accept", 0, code=6).stderr
         for number in (1, 2):
             c.kill("meta", number)
             put_old_back(c, number)
@@ -287,9 +287,9 @@ def a_directory_that_cannot_be_used_is_refused_before_anything_is_loaded():
         shutil.copytree(source, damaged)
         (damaged / "state/CURRENT").write_text("nonsense")
         shutil.copytree(c.directory / "chunk1/data", c.root / "disk")
-        for directory, code, words in ((damaged, 1, "is damaged"),
+        for directory, code, words in ((damaged, 1, "is corrupt"),
                                        (c.root / "disk", 2, "of a chunkserver"),
-                                       (c.root, 2, "no file 'identity'"),
+                                       (c.root, 2, "'identity' is missing"),
                                        (c.root / "none", 3, "No such file")):
             assert words in rebuild(c, directory, code=code).stderr, words
         describe(source, "--accept", 0, code=2)

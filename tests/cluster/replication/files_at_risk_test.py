@@ -115,7 +115,7 @@ def a_file_that_the_walk_misses_is_not_called_safe():
             (c.mount / "secret0").unlink()
             c.empty_trash()
             answer = c.cairn("disk", "remove", server_id(c, 1), "--dry-run", check=False)
-        assert answer.returncode == 6 and "no file was found" in answer.stdout, answer
+        assert answer.returncode == 6 and "no affected files" in answer.stdout, answer
 
 
 def a_server_that_a_new_leader_has_not_heard_is_not_up_yet():

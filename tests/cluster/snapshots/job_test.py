@@ -170,19 +170,19 @@ def a_restore_destroys_nothing():
         original, below = picture(top), picture(top / "a/b")
         assert_fails(cairn("snapshot", "restore", top / "a", "then"), 1, "--replace")
         assert_fails(cairn("snapshot", "restore", top / "a", "never"), 3, "has a snapshot never")
-        assert_fails(cairn("snapshot", "restore", top / "no", "then"), 3, "has no no")
-        assert_fails(cairn("snapshot", "restore", top, "a/b"), 2, "no name of a snapshot")
+        assert_fails(cairn("snapshot", "restore", top / "no", "then"), 3, "does not contain no")
+        assert_fails(cairn("snapshot", "restore", top, "a/b"), 2, "invalid snapshot name")
         assert_fails(cairn("clone", top / "big", top / ".snapshots/then/new"), 1, "in a snapshot")
         run("mount", "-t", "tmpfs", "none", top / "a/b")
         try:
-            assert_fails(cairn("clone", top, c.mount / "no"), 1, "another mount lies below")
+            assert_fails(cairn("clone", top, c.mount / "no"), 1, "contains another mount")
             assert_fails(cairn("snapshot", "restore", top / "a", "then", "--replace"), 1,
-                         "another mount lies below")
+                         "contains another mount")
         finally:
             run("umount", top / "a/b")
         (top / "a/new/.snapshots").mkdir(parents=True)
         told("snapshot", "create", top / "a/new", "hidden")
-        assert_fails(cairn("snapshot", "restore", top / "a/new/b", "hidden"), 1, "a real entry")
+        assert_fails(cairn("snapshot", "restore", top / "a/new/b", "hidden"), 1, "existing entry")
         told("snapshot", "rm", top / "a/new", "hidden")
         run("rm", "-r", top / "a")
         told("snapshot", "restore", top / "a/b/empty", "then")
@@ -224,9 +224,10 @@ def users_exports_quotas_and_frozen_trees_keep_their_rules():
             has = os.stat(c.mount / f"work/mine{number}/big")
             assert (has.st_uid, has.st_gid, stat.S_IMODE(has.st_mode)) == (USER, USER, 0o755)
             assert len(jobs(work, **as_user)) == number + 1
-            assert_fails(cairn("job", "cancel", "1", "--mount", work, **as_user), 3, "no job 1")
+            assert_fails(cairn("job", "cancel", "1", "--mount", work, **as_user), 3,
+                         "job 1 does not exist")
             assert_fails(cairn("clone", work / "source", work / "source/in", **as_user), 4,
-                         "may not write")
+                         "no write permission")
         told("clone", squashed / "source", squashed / "squashed")
         assert os.stat(c.mount / "work/squashed/big").st_uid == 65534
         assert (len(jobs(squashed)), len(jobs(c.mount))) == (1, 4)

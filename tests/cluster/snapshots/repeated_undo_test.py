@@ -73,7 +73,7 @@ def what_went_elsewhere_or_separately_is_reported():
         (top / "part").touch()
         (top / "part").unlink()
         shell(f"rm *; {CAIRN} trash restore a --to ../peek", top)
-        assert_fails(cairn("trash", "restore", top), 7, "another place")
+        assert_fails(cairn("trash", "restore", top), 7, "another path")
         assert candidates(top)
         shell("""sqlite3 db '.dbconfig no_ckpt_on_close on' 'PRAGMA journal_mode = WAL' \\
                  'CREATE TABLE t(n)'; rm db-*; rm db""", top)
@@ -186,7 +186,7 @@ def a_snapshot_restore_does_not_expose_a_file_in_a_recreated_directory():
         shell(f"chmod 700 top; {CAIRN} snapshot create . one; chmod 755 top; rm -r top/*", c.mount)
         run(CAIRN, *restore)
         shell("rm -r top; mkdir -m 755 top", c.mount)
-        assert "admits more users" in cairn(*restore).stderr and names(top) == []
+        assert "accessible to more users" in cairn(*restore).stderr and names(top) == []
         top.chmod(0o700)
         run(CAIRN, *restore)
         assert_fails(cairn(*restore, "--to", top, "--replace"), 2, "not a directory")
@@ -281,7 +281,7 @@ def the_version_before_a_second_mistake_is_named():
         assert (top / "b").read_text() == "a"
         shell("ln -sf a b; rm b", top)
         assert_fails(cairn("trash", "restore", top, "--program", "make"), 3, "from that program")
-        assert "does not exist yet" in cairn("trash", "restore", top / "b", "--to", top).stderr
+        assert "specify a new path" in cairn("trash", "restore", top / "b", "--to", top).stderr
         assert "an older version" in trash("restore", top / "b").stderr
         shell("rm -r top; mkdir top; touch top/a top/b; rm -r top", c.mount)
         assert "an older version" in trash("restore", top).stderr
@@ -295,7 +295,7 @@ def a_snapshot_restore_explains_changed_links_modes_and_owners():
         shell(f"ln -s v1 now; ln -s now app; {CAIRN} snapshot create . one; ln -sfn v2 now", top)
         for path in ("now/a", "now/", "app/a"):
             refused = cairn("snapshot", "restore", f"{top}/{path}", "one", "--to", top / "out")
-            assert refused.returncode != 0 and "led to v1" in refused.stderr, refused
+            assert refused.returncode != 0 and "pointed to v1" in refused.stderr, refused
         assert "v2/a" in run(CAIRN, "snapshot", "versions", top / "now/a").stderr
         run(CAIRN, "snapshot", "create", top / "v2", "one")
         nearest = run(CAIRN, "snapshot", "restore", top / "v2/a", "one", "--replace")
@@ -303,7 +303,7 @@ def a_snapshot_restore_explains_changed_links_modes_and_owners():
         for name in (long_name, "x" + long_name):
             run(CAIRN, "snapshot", "restore", top / name, "one", "--replace")
         assert all(name.isprintable() for name in names(top))
-        for mode, expected in (("666", "may not search"), ("777", "will be yours")):
+        for mode, expected in (("666", "search permission"), ("777", "owned by you")):
             shell(f"rm -rf v1; chmod {mode} .", top)
             assert expected in as_user(USER, f"cairn snapshot restore {top}/v1 one").stderr
 

@@ -341,7 +341,7 @@ def what_was_created_again_hides_nothing():
         run("sh", "-ec", """ln out/a link; touch -d @1 link; rm -r out
                             mkdir out; printf differs >out/a; touch -d @1 out/a""", cwd=top)
         partial = cairn("trash", "restore", top / "out", "--merge")
-        assert partial.returncode == 7 and "the name is taken" in partial.stderr, partial
+        assert partial.returncode == 7 and "the path already exists" in partial.stderr, partial
         c.cairn("fsck")
 
 

@@ -348,7 +348,7 @@ def other_mapped_pages_wait_for_space_and_block_no_restore_forever():
                               stdout=subprocess.PIPE) as writer:
             writer.stdout.readline()
             refused = cairn("snapshot", "restore", remote, "one", "--replace")
-            assert refused.returncode != 0 and "cannot store its writes" in refused.stderr, refused
+            assert refused.returncode != 0 and "cannot flush its writes" in refused.stderr, refused
             (remote / "other").mkdir()
             (c.mounts[1] / "all").unlink()
         assert (remote / "array").read_bytes().endswith(b"xnew")

@@ -357,7 +357,7 @@ def all_that_needs_a_flush_names_the_group_that_does_not_serve():
         with concurrent.futures.ThreadPoolExecutor(len(verbs)) as pool:
             results = list(pool.map(lambda words: run(CAIRN, *words, check=False), verbs))
         for result in results:
-            assert re.search(r"group \d+ does not serve.*cairn health", result.stderr), result
+            assert re.search(r"group \d+ is unavailable.*cairn health", result.stderr), result
             assert result.returncode == 1 and "may have succeeded" not in result.stderr, result
         c.start("chunk", 2)
         for words in verbs:

@@ -258,7 +258,7 @@ def a_full_metaserver_removes_and_keeps_nothing():
             assert_fails(cairn("snapshot", "create", c.mount, "two"), 1, "metaserver's disk")
             run(CAIRN, "snapshot", "rm", c.mount, "one")
             trash("empty", c.mount)
-            assert "nothing is kept now" in trash("ls", c.mount).stderr and not listed(c.mount)
+            assert "trash is suspended" in trash("ls", c.mount).stderr and not listed(c.mount)
         wait_until(lambda: not trash("ls", c.mount).stderr, 20, "the trash to keep again")
 
 
@@ -279,7 +279,7 @@ def users_see_restore_and_empty_only_their_own():
         assert as_user(other, f"rm -f {top}/taken").returncode == 0
         seen = as_user(other, "cairn trash ls -r --json", top).stdout
         assert paths_in(seen, top) == ["mine", "private", "taken"], seen
-        assert_fails(as_user(other, "cairn trash ls", top / "private"), 4, "may not be listed")
+        assert_fails(as_user(other, "cairn trash ls", top / "private"), 4, "no permission to list")
         assert_fails(as_user(other, "cairn trash restore", top / "mine"), 4, "only root")
         assert_fails(as_user(other, "cairn trash set --keep off", top), 4, "only root")
         assert as_user(other, "cairn trash restore", top / "taken").returncode == 0

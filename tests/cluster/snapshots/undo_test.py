@@ -125,9 +125,9 @@ def a_database_comes_back_with_its_own_log_and_no_other():
             shell(f"{with_log}; {script}", top)
             assert shell("sqlite3 db 'SELECT n FROM t'; cat *.lock", top) == "1\nCargo.lock", script
         shell(f"rm db; {with_log}; mv db moved", top)
-        assert_fails(cairn("trash", "restore", top / "db"), 3, "not its own")
+        assert_fails(cairn("trash", "restore", top / "db"), 3, "the wrong journal")
         shell("rm db-*; sqlite3 db 'CREATE TABLE other(n)'", top)
-        assert_fails(cairn("trash", "restore", top / "db-wal"), 3, "not its own")
+        assert_fails(cairn("trash", "restore", top / "db-wal"), 3, "the wrong journal")
 
 
 def what_a_restore_leaves_in_the_trash_is_named_and_stays_there():
@@ -205,10 +205,11 @@ def a_user_restores_patterns_several_paths_and_into_recreated_directories():
         assert_fails(cairn("trash", "restore", top), 1, "--to PATH")
         os.chown(top, USER, -1)
         partial = cairn("trash", "restore", top, "--merge")
-        assert partial.returncode == 7 and "a.tex: the name is taken" in partial.stderr, partial
+        assert partial.returncode == 7 and "a.tex: the path already exists" in partial.stderr, \
+            partial
         assert names(top) == before and (top / "a.tex").read_text() == "new\n"
         rest = cairn("trash", "restore", top, "--to", c.mount / "rest")
-        assert rest.returncode == 7 and "an earlier restore has left" in rest.stderr, rest
+        assert rest.returncode == 7 and "an earlier restore left" in rest.stderr, rest
         assert names(c.mount / "rest") == ["a.tex"]
 
 

@@ -139,7 +139,7 @@ def the_other_disks_of_its_chunkserver_serve_and_stop_in_order():
             writer.advance(100)
             os.kill(pid, signal.SIGTERM)
             log = c.directory / "log/chunk1.log"
-            wait_until(lambda: "ends without waiting" in log.read_text(), 30, "the stop")
+            wait_until(lambda: "exiting without waiting" in log.read_text(), 30, "the stop")
             clean = {path.parent.name: "clean 1" in path.read_text()
                      for path in place.glob("*/identity")}
             assert sorted(clean.values()) == [False, True] and not clean["disk2"], clean

@@ -44,7 +44,7 @@ def assert_intact(directory, files):
 
 
 def has_paused(c, name):
-    return "pauses, and comes back by itself" in (c.directory / "log" / f"{name}.log").read_text()
+    return "paused by a resource shortage" in (c.directory / "log" / f"{name}.log").read_text()
 
 
 def assert_recovers(c):

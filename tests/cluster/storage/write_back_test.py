@@ -60,7 +60,7 @@ def a_lost_page_counts_as_a_power_cut_although_another_process_heard_first():
                    "the disk to open as after a power cut")
         # Without a journal the file system may have lost its own blocks, and then answers EIO.
         log = c.directory / "log/chunk1.log"
-        wait_until(lambda: "back in use" in log.read_text()
+        wait_until(lambda: "back in service" in log.read_text()
                    or any("readmit" in item["text"] for item in c.health()),
                    30, "the disk to return or to fail")
         assert "reason=syncfs" in log.read_text()

@@ -80,7 +80,7 @@ def commands_below(*words):
     if " ".join(words) in NOT_THROUGH_MOUNT:
         return []
     text = cairn(*words, "--help").stdout
-    if " VERB " not in text:
+    if " COMMAND [OPTION]" not in text or "\nArguments:\n" in text:
         return [" ".join(words)]
     return [command for name in re.findall(r"^  ([a-z][a-z-]*)  ", text, re.M)
             for command in commands_below(*words, name)]

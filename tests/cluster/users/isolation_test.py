@@ -54,8 +54,8 @@ def a_freeze_binds_no_file_of_a_colleague_and_is_listed():
         for user, paths in ((0, ["/own/v1"]), (BEN, ["/own/v1"]), (ADA, [])):
             listed = json.loads(script_as(c, user, "cairn freeze --list . --json").stdout)
             assert [tree["path"] for tree in listed["trees"]] == paths
-        assert "the tree /own/v1" in script_as(c, 0, "cairn where outside").stdout
-        assert "cannot reach" in script_as(c, ADA, "cairn where outside").stdout
+        assert "as part of /own/v1" in script_as(c, 0, "cairn where outside").stdout
+        assert "cannot access" in script_as(c, ADA, "cairn where outside").stdout
 
 
 def snapshots_and_restores_bypass_no_quota():
@@ -89,7 +89,7 @@ def a_worker_leaves_the_jobs_that_it_may_not_remove():
         script_as(c, 0, "cairn queue create q --attempts 1; chmod 1777 q")
         script_as(c, ADA, "cairn queue put q first")
         with started_as(c, BEN, "cairn queue work q --once -- cat") as waiting:
-            assert "leaving 1 job" in waiting.stderr.readline()
+            assert "skipping 1 job" in waiting.stderr.readline()
             script_as(c, BEN, "cairn queue put q second")
             assert waiting.communicate(timeout=60)[0] == "second"
         script_as(c, BEN, "python3 -c 'import cairn; assert not cairn.Queue(\"q\").take(0.2)'")
