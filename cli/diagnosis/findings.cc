@@ -20,6 +20,7 @@ constexpr double kSaturatedShare = 0.6;
 constexpr double kSlowLinkMbit = 150;  // A faster link that is saturated is just busy.
 constexpr uint64_t kLongRoundTripUs = 10'000;
 constexpr double kContendedShare = 0.2;
+constexpr uint32_t kContendedWaitsPerSecond = 10;
 constexpr uint64_t kSlowDiskUs = 100'000;
 constexpr uint64_t kSlowDiskFactor = 8;  // Relative to the median disk.
 
@@ -79,11 +80,17 @@ std::string SlowDiskName(const v1::DiskActivity& disk) {
   return fmt::format("disk {} on {}", disk.disk(), Printable(disk.host()));
 }
 
+// Each handover also costs a flush and a cold cache, which the time share omits.
+bool IsContended(const v1::MountReport& report, const v1::Blocker& lease) {
+  return lease.time_share() >= kContendedShare ||
+         1000 * lease.waits() >= kContendedWaitsPerSecond * report.interval_ms();
+}
+
 void ExplainServerWait(const v1::MountReport& report, v1::WaitingCall& call) {
   const bool is_data = call.cause() == v1::WaitingCall::CHUNKSERVER;
   const auto lease = std::ranges::find_if(report.cluster().leases(), [&](const v1::Blocker& each) {
     // A lookup names only the directory of the file that it waits for.
-    return each.inode() == call.inode() ? each.time_share() >= kContendedShare
+    return each.inode() == call.inode() ? IsContended(report, each)
                                         : !is_data && each.time_share() >= kSaturatedShare;
   });
   const auto server = std::ranges::find_if(report.servers(), [](const v1::ServerContact& each) {
@@ -169,7 +176,7 @@ void DiagnoseContention(const v1::MountReport& report, DoctorFindings& findings)
   for (const v1::Blocker& lease : leases) {
     if (!lease.path().empty() || report.waiting_count() > 0) share += lease.time_share();
   }
-  if (share >= kContendedShare) {
+  if (share >= kContendedShare || (share > 0 && IsContended(report, leases[0]))) {
     const v1::Blocker& worst = leases[0];
     findings.push_back(
         {"LEASE_CONTENTION",

@@ -60,7 +60,8 @@ def assert_prefix(mount, members):
 def assert_same_outcomes(c):
     for log in (c.directory / "log").glob("*.log"):
         text = log.read_text(errors="replace")
-        assert "different outcomes" not in text and "cannot apply the" not in text, log.name
+        for words in ("different outcomes", "change differs", "cannot apply the"):
+            assert words not in text, log.name
 
 
 def fsync(path):
