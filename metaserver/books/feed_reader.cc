@@ -14,6 +14,7 @@
 #include "common/printable.h"
 #include "metaserver/books/bookkeeper.h"
 #include "metaserver/books/directory_table.h"
+#include "metaserver/books/feed_writer.h"
 #include "metaserver/books/incomplete_links.h"
 #include "metaserver/layers/file_layers.h"
 #include "namespace/rows/rows.h"
@@ -205,8 +206,7 @@ class FeedPage {
     const auto entry = LoadEntry(view_, InodeId(directory), name);
     if (!entry || entry->inode() != inode.value) return false;
     if (const Result<v1::InodeRecord> file = LoadInode(view_, inode)) {
-      if (!IsDirectory(*file) && !IsRegularFile(*file)) return false;
-      const bool may_be_open = is_other || file->attributes().size() != change.size();
+      const bool may_be_open = file->attributes().size() != change.size();
       if (HasIncomplete(view_, *file) || (may_be_open && HasWriter(view_, inode).value_or(false)))
         return false;
     }
@@ -225,7 +225,7 @@ class FeedPage {
     if (response_.reports_arrivals()) {
       if (event.is_complete() || OpensDirectoryToCaller(event))
         has_arrived = TellArrival(event, /*is_other=*/false, time, change);
-      if (event.kind() == v1::CHANGE_EXCHANGED)
+      if ((event.other_mode() & kOtherIsCompleteBit) != 0)
         has_arrived |= TellArrival(event, /*is_other=*/true, time, change);
     }
     if (!has_arrived) Append(std::move(change), time);
@@ -242,7 +242,7 @@ class FeedPage {
 
   static void SetInode(const v1::FeedEvent& event, bool is_other, v1::Change& change) {
     change.set_inode(is_other ? event.other_inode() : event.inode());
-    change.set_mode(is_other ? event.other_mode() : event.mode());
+    change.set_mode(is_other ? event.other_mode() & ~kOtherIsCompleteBit : event.mode());
     change.set_size(is_other ? event.other_size() : event.size());
   }
 

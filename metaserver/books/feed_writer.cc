@@ -108,7 +108,8 @@ void FeedWriter::FollowNames(const ChangeSet& changes) {
     } else {
       const InodeSummary other = LastSummary(changes, old.inode);
       event.set_other_inode(old.inode.value);
-      event.set_other_mode(other.mode);
+      const bool arrives = kind == v1::CHANGE_EXCHANGED && IsComplete(changes, old.inode, txn_);
+      event.set_other_mode(other.mode | (arrives ? kOtherIsCompleteBit : 0));
       event.set_other_size(other.size_bytes);
     }
   }

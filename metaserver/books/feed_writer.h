@@ -20,6 +20,10 @@ inline uint64_t FeedLimitOf(const v1::Books& books) {
 // Erases the oldest blocks until so many bytes are gone, or a few thousand blocks.
 void CutFeed(uint64_t bytes, MetadataTransaction& txn);
 
+// Set in FeedEvent.other_mode if the second inode of an exchange is complete, as `is_complete` says
+// of the first. Needs cluster version 4.
+inline constexpr uint32_t kOtherIsCompleteBit = 1U << 16;
+
 // A backup has no events. The revision goes on at the time in microseconds, so that none which the
 // old cluster has given out after the backup passes for one of the new.
 void RestartFeed(const v1::Time& time, v1::Books& books);
