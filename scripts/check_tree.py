@@ -660,7 +660,7 @@ def quoted_table(lines):
     inside = False
     for number, line in enumerate(lines, 1):
         if line.startswith("#"):
-            inside = "Who may include whom" in line
+            inside = "Include rules" in line
         cells = line.split("|")
         if inside and len(cells) >= 4 and "everything" not in cells[2]:
             for folder in re.findall(r"`([^`]+)`", cells[1]):

@@ -64,7 +64,7 @@ def metrics_count_what_happened_and_the_manual_lists_them():
         names = {re.match(r"\w+?(?=(_bucket|_count|_sum)?(\{|$))", series)[0]
                  for values in [*scraped.values(), [down]] for series in values}
         manual = (SOURCE / "docs/operations/monitoring.md").read_text()
-        listed = set(re.findall(r"`((?:cairn|process)_[a-z_]+)`", manual))
+        listed = set(re.findall(r"`((?:cairn|process)_[a-z0-9_]+)`", manual))
         listed.remove("cairn_disk_slow_ratio")  # No disk is slow here.
         assert names == listed, names ^ listed
         made.start("chunk", 2)
