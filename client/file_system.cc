@@ -46,6 +46,7 @@ namespace {
 constexpr int kFlushThreads = 4;  // Many small files are committed side by side.
 constexpr Duration kTokenRenewalTimeout = std::chrono::seconds(10);
 constexpr Duration kReportOpenTimeout = std::chrono::seconds(1);  // Then the recall is repeated.
+constexpr Duration kSyncAfterHandover = std::chrono::seconds(1);
 // An unmount spends at most so long on each of these.
 constexpr Duration kAccessTimesTimeout = std::chrono::seconds(2);
 constexpr Duration kLastMarksTimeout = std::chrono::seconds(1);
@@ -591,7 +592,11 @@ WriteContext Mount::MakeWriteContext() {
 RecallHandler::Hooks Mount::RecallHooks() {
   RecallHandler::Hooks hooks;
   hooks.find_file = [this](InodeId inode) { return files_.Find(inode); };
-  hooks.close_if_idle = [this](InodeId inode) { return files_.CloseIfIdle(inode); };
+  hooks.close_if_idle = [this](InodeId inode) {
+    if (unsynced_.Contains(inode))
+      pool_.RunAfter(kSyncAfterHandover, [this, inode] { selective_.SyncHandedOver(inode); });
+    return files_.CloseIfIdle(inode);
+  };
   hooks.send_answer = [this](v1::RecallAnswer answer) { events_.Answer(std::move(answer)); };
   hooks.is_unreported = [this](InodeId inode) { return session_.opens().IsUnreported(inode); };
   hooks.report_open = [this](InodeId inode) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/moved_files.h"
+#include "common/mount_request.h"
 
 namespace cairn::client {
 
@@ -23,7 +24,16 @@ Result<LostFiles> SelectiveSync::SyncWritten(const WrittenFiles& files, Duration
   const LossLog& losses = mount_.session.losses();
   RETURN_IF_ERROR(SyncAndMark([&](InodeId file) { return losses.IsAmong(files, file); }, timeout));
   for (const InodeId file : files.moved) RETURN_IF_ERROR(SyncWritesOfOtherMounts(file));
-  return losses.ListOf(files);
+  LostFiles lost = losses.ListOf(files);
+  for (const InodeId file : files.moved) {
+    const Entry entry = files_.GetAttributes(file).value_or(Entry());
+    if (lost.count > 0 || !entry.is_incomplete || entry.attributes.st_nlink == 0) continue;
+    lost = {1,
+            Status::Error(ErrorCode::kIoError, "the job moved or linked an incomplete file. {}",
+                          kIncompleteAdvice),
+            {files_.DescribePath(file)}};
+  }
+  return lost;
 }
 
 Result<LostFiles> SelectiveSync::SyncAtOrBelow(const Identity& who, InodeId top, Duration timeout) {
@@ -145,6 +155,13 @@ Status SelectiveSync::SyncBeforeNaming(InodeId directory, std::string_view name,
       S_ISREG(source.st_mode) && std::cmp_greater(source.st_size, kMaxInlineBytes);
   if (!has_chunks) return OkStatus();
   return write_back_.IsSettled(file) ? SyncWritesOfOtherMounts(file) : SyncOne(file);
+}
+
+// A file that both mounts keep writing is left to its usual schedule.
+void SelectiveSync::SyncHandedOver(InodeId file) {
+  if (unsynced_.HasBeenClosedFor(file, std::chrono::seconds(1)) &&
+      mount_.files.Find(file) == nullptr)
+    write_back_.SyncSoon({file});
 }
 
 std::vector<InodeId> SelectiveSync::ListUnconfirmed(const WrittenFiles& files) const {

@@ -33,6 +33,9 @@ class SelectiveSync {
   Status SyncIfJob(FileWriter& writer);
   Status SyncBeforeNaming(InodeId directory, std::string_view name,
                           absl::FunctionRef<Result<Entry>()> look_up);
+  // Another mount has moved or changed the file, and may have synced it. Until this mount has
+  // confirmed that, a power cut would mark it as incomplete. Does not block.
+  void SyncHandedOver(InodeId file);
   std::vector<InodeId> ListUnconfirmed(const WrittenFiles& files) const;
 
  private:

@@ -82,6 +82,12 @@ bool UnsyncedFiles::Contains(InodeId inode) const {
   return files_.contains(inode);
 }
 
+bool UnsyncedFiles::HasBeenClosedFor(InodeId inode, Duration time) const {
+  const absl::MutexLock lock(&mu_);
+  const auto file = files_.find(inode);
+  return file != files_.end() && SystemClock().Now() - file->second.closed >= time;
+}
+
 size_t UnsyncedFiles::size() const {
   absl::MutexLock lock(&mu_);
   return files_.size();

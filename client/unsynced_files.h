@@ -52,6 +52,7 @@ class UnsyncedFiles {
   std::vector<File> All(const FileFilter& filter = EveryFile) const;
   std::vector<File> Below(InodeId directory) const;
   bool Contains(InodeId inode) const;
+  bool HasBeenClosedFor(InodeId inode, Duration time) const;
   size_t size() const;
 
  private:

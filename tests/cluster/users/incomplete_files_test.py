@@ -178,10 +178,12 @@ def a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones():
 def a_file_that_another_host_has_frozen_is_still_marked():
     with host_beside_servers() as (c, point, cut_power):
         script_as(c, ADA, f"mkdir set; cd set; {WRITE}", point)
+        script_as(c, ADA, WRITE, point)
         script_as(c, ADA, "cairn freeze set --notice 1s")
         cut_power()
         assert "lost" in refusal_of(c, ADA, "cairn sync .", point)
         assert "incomplete" in refusal_of(c, ADA, "cairn txn --symlink set current")
+        assert "incomplete" in refusal_of(c, ADA, "cairn lock run lock -- mv out moved")
 
 
 def a_moved_file_is_synced_although_another_host_wrote_it():
@@ -200,12 +202,12 @@ def a_file_that_has_left_the_export_of_its_writer_is_still_marked():
         tls, guest = c.root / "guest-tls", c.root / "guest"
         guest.mkdir()
         run(CAIRN, "tls", "issue", "client", "guest", "--ca-dir", c.directory / "tls", "--out", tls)
-        source = ",".join(member["frames"] for member in c.meta_ls()["members"])
+        source = ",".join(member["address"] for member in c.meta_ls()["members"])
         run(CAIRN, "mount", f"{source}:/upload", guest, "-o",
             f"ca={tls}/ca.crt,cert={tls}/client.crt,key={tls}/client.key")
         try:
-            script_as(c, ADA, WRITE, guest)
-            script_as(c, 0, "mv upload/out private; chown 0 private/out; sync private")
+            script_as(c, ADA, f"mkdir set; cd set; {WRITE}", guest)
+            script_as(c, 0, "mv upload/set private; sync private")
             cut_power()
             wait_until(lambda: script_as(c, 0, "cairn sync --list-incomplete private").stdout, 30,
                        "the mark")
