@@ -181,6 +181,8 @@ Result<ExitCode> RunQuotaSet(const QuotaOptions& options, const Console& console
     if (options.cluster.json)
       return PrintJson(has_several ? Json{{"quotas", rows}} : rows.front(), console);
     PrintQuotas(quotas, "", /*json=*/false, console);
+    if (options.default_user)
+      remarks += "Users under a quota cannot take snapshots, and their snapshot schedules stop.\n";
     console.out << remarks;
   });
 }

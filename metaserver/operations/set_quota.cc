@@ -113,6 +113,8 @@ Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& tx
     return Fail(ErrorCode::kTooLarge, "the cluster has reached the limit of {} quotas", kMaxQuotas);
   }
   v1::QuotaRecord record = before.value_or(v1::QuotaRecord());
+  const std::optional<Standing> present = LoadStanding(txn, quota).value_or(std::nullopt);
+  if (present && present->is_inherited) *record.mutable_limits() = present->record.limits();
   ASSIGN_OR_RETURN(*record.mutable_limits(), ChangedLimits(record.limits(), change));
   ASSIGN_OR_RETURN(Standing standing, StandingOf(txn, quota, std::move(record)));
   standing.UpdateGraces(command.time());

@@ -220,6 +220,14 @@ TEST_F(QuotaTest, AnInheritedGraceBeginsAndEndsWithTheDefault) {
   EXPECT_EQ(Summary().count(), 0u);
 }
 
+TEST_F(QuotaTest, AnIndividualQuotaStartsFromTheDefault) {
+  ASSERT_EQ(Limit(kDefaultUserQuota, {kMebibyte, 1}), Code::kOk);
+  v1::QuotaChange more_inodes;
+  more_inodes.set_inodes(5);
+  ASSERT_EQ(Change(QuotaId::OfUser(7), more_inodes), Code::kOk);
+  EXPECT_EQ(StandingAt(QuotaId::OfUser(7)).record.limits().hard().bytes(), kMebibyte);
+}
+
 TEST_F(QuotaTest, ADefaultNeedsClusterVersion4) {
   BooksNamespace old(3);
   v1::Command command;
