@@ -44,6 +44,7 @@ struct CommandLine {
   std::vector<std::string> options;
   bool foreground = false;
   bool fake = false;
+  bool checks_options = false;
   bool sloppy = false;  // unknown options are passed over, as automount(8) wants it
   std::string type;
   std::string mount_namespace;  // a file; empty: ours
@@ -89,6 +90,8 @@ void Describe(CLI::App& app, CommandLine& line) {
   // mount(8) passes these to every helper.
   app.add_flag("-n,-v", line.from_mount, "Accepted for compatibility with mount(8)");
   app.add_flag("-s", line.sloppy, "Ignore unknown mount options");
+  app.add_flag("--check-options", line.checks_options)
+      ->group("");  // For `cairn mount --print-fstab`.
   if (!line.helper) return;
   app.add_flag("-f", line.fake, "Validate the arguments without mounting");
   app.add_option("-t", line.type, "Accepted for compatibility with mount(8)");
@@ -100,6 +103,7 @@ Result<MountArguments> Prepare(const CommandLine& line) {
   for (const std::string& word : line.options) joined += (joined.empty() ? "" : ",") + word;
   ASSIGN_OR_RETURN(const std::string source, CompleteMountSource(line.source));
   ASSIGN_OR_RETURN(MountArguments arguments, ParseMountArguments(source, joined, line.sloppy));
+  if (line.checks_options) return arguments;
   if (arguments.remount) {
     if (line.IsForOthers()) RETURN_IF_ERROR(fuse::EnterNamespace(line.mount_namespace));
     // What is not mentioned stays as it is.
@@ -224,7 +228,7 @@ int Main(const CommandLine& line) {
       [&line](const Status& reason) { return FailureCode(line, reason); });
   Result<MountArguments> arguments = Prepare(line);
   if (!arguments.has_value()) return background.TellFailure(arguments.error());
-  if (line.fake) return 0;
+  if (line.fake || line.checks_options) return 0;
   const Status status = arguments->remount ? Remount(line, *arguments)
                                            : Mount(line, std::move(*arguments), background);
   return status.ok() ? 0 : background.TellFailure(status);

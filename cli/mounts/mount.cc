@@ -14,6 +14,7 @@
 #include "common/descriptor.h"
 #include "common/mount_table.h"
 #include "common/proc_file.h"
+#include "common/run_apart.h"
 
 namespace cairn {
 
@@ -128,7 +129,21 @@ Result<std::vector<std::string>> ArgumentsFor(const MountOptionsGiven& given) {
                         WithAbsoluteFiles(given.options));
 }
 
+// Only cairn-fuse knows the options, and prints what is wrong with them. It need not be installed.
+Status CheckMountOptions(const std::string& options) {
+  const Result<std::string> program = SiblingProgram("cairn-fuse");
+  if (!program || options.empty()) return OkStatus();
+  const auto check = [&] {
+    return ::execl(program->c_str(), "cairn-fuse", "host", "/", "--check-options", "-o",
+                   options.c_str(), nullptr);
+  };
+  if (RunApart(check, std::chrono::seconds(10)) != static_cast<int>(ExitCode::kUsage))
+    return OkStatus();
+  return {ErrorCode::kInvalidArgument, "invalid mount options; see 'man mount.cairn'"};
+}
+
 Result<ExitCode> Print(const MountOptionsGiven& given, const Console& console) {
+  RETURN_IF_ERROR(CheckMountOptions(given.options));
   ASSIGN_OR_RETURN(const std::vector<std::string> arguments, ArgumentsFor(given));
   const std::string mount_point = std::filesystem::path(arguments[1]).lexically_normal().string();
   const MountDescription mount{arguments[0], mount_point, arguments.size() > 2 ? arguments[3] : ""};
