@@ -75,7 +75,7 @@ TEST_F(AppTest, WrongUsageExitsWithTwoAndOneLine) {
                                              {"meta"},
                                              {"meta", "add"},
                                              {"meta", "add", "unix:/run/x"},
-                                             {"meta", "remove", "x"},
+                                             {"meta", "remove", "0"},
                                              {"meta", "transfer-leader", "0"},
                                              {"dev", "up", "--chunk", "many"},
                                              {"pool", "set"},

@@ -43,7 +43,7 @@ TEST_F(ServerDrainTest, AMemberThatSyncsIsStillOnIt) {
     server.set_syncing_groups(1);
   });
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait", "--timeout", "1"}), 5);
-  EXPECT_THAT(out_.str(), HasSubstr("1 group left"));
+  EXPECT_THAT(out_.str(), HasSubstr("1 group remaining"));
 }
 
 TEST_F(ServerDrainTest, TheLineTellsBytesAndTimeLeft) {
@@ -94,7 +94,7 @@ TEST_F(ServerDrainTest, InterruptedItGoesOnAndSaysSo) {
     if (ServerOf(member, 3).state() == v1::SERVER_DRAINING) std::raise(SIGINT);
   };
   EXPECT_EQ(Ask({"server", "drain", "3", "--wait"}), 130);
-  EXPECT_EQ(err_.str(), "cairn: interrupted; the drain of server 3 goes on\n");
+  EXPECT_EQ(err_.str(), "cairn: interrupted; the drain of server 3 continues\n");
   EXPECT_EQ(ServerOf(group_.Peek(kLeader), 3).state(), v1::SERVER_DRAINING);
 }
 

@@ -99,7 +99,7 @@ TEST_F(ScrubVerbsTest, StartDoesNotTakeAServerThatIsNotUpForDone) {
   };
   EXPECT_EQ(Ask({"scrub", "start", "--wait"}), 7);
   EXPECT_THAT(out_.str(), HasSubstr("server 4: offline, will be scrubbed when it returns"));
-  EXPECT_THAT(out_.str(), testing::EndsWith("read 1000 B on 1 server: 1 server is not up\n"));
+  EXPECT_THAT(out_.str(), testing::EndsWith("read 1000 B on 1 server: 1 server is offline\n"));
   EXPECT_EQ(Ask({"scrub", "start", "--wait", "--json"}), 7);
   EXPECT_EQ(out_.str(),
             "{\"done\":false,\"damaged_chunks\":0,\"uncompared_groups\":0,\"diverged\":[]}\n");

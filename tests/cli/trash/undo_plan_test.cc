@@ -90,7 +90,7 @@ TEST_F(UndoPlanTest, AJournalAmongEntriesWithoutAProcessNeverJoinsAnExistingData
   criteria_.since_ms = 0;
   EXPECT_EQ(Undo(), "/a/b -db-journal !db-journal");
   tree_.supports_filters = false;
-  EXPECT_THAT(Undo(), ::testing::HasSubstr("leaving out db-journal needs cluster version 4"));
+  EXPECT_THAT(Undo(), ::testing::HasSubstr("excluding db-journal needs cluster version 4"));
 }
 
 TEST_F(UndoPlanTest, AJournalThatWasDeletedWithItsDatabaseComesBack) {

@@ -87,6 +87,7 @@ snapshot rm {mount}/set one --dry-run
 freeze {mount}/set --notice 1h
 thaw {mount}/set --no-wait
 trash set {mount} --keep 1d
+trash show {mount}
 put {mount}/clone replaced
 trash ls {mount}
 trash restore {mount}/clone --to {mount}/back
@@ -186,6 +187,7 @@ def masked(text, root):
     text = re.sub(rf"(?<!\S){re.escape(socket.gethostname())}(?!\w)", "HOST", text)
     text = re.sub(r"\b[0-9a-f]{8}-[0-9a-f]+-[0-9a-f]+\b", "TAG", text)
     text = re.sub(r"\b[0-9a-f]{8,}\b|[0-9]+(\.[0-9]+)*", "N", text)
+    text = re.sub(r"( +(-|N [um]?s)){2} +N +(-|N [um]?s)$", " LATENCIES", text, flags=re.M)
     return re.sub(r" +", " ", re.sub(r"N ([KMGTP]i)?B\b", "BYTES", text))
 
 

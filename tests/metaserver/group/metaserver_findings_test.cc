@@ -32,7 +32,7 @@ TEST(MetaserverFindingsTest, DamagedFilesAreReportedAndUnreadableRowsAskForARepl
     return items.size() == 1 ? items[0].code() + " " + items[0].text() : "";
   };
   found.lost_records = true;
-  EXPECT_THAT(said(), ::testing::ContainsRegex("META_DAMAGED .*was refilled"));
+  EXPECT_THAT(said(), ::testing::ContainsRegex("META_DAMAGED .*was resynchronized"));
   found.unreadable_rows = true;
   EXPECT_THAT(said(), ::testing::ContainsRegex("META_DAMAGED .*replace this metaserver"));
 }

@@ -5,7 +5,7 @@
 namespace cairn {
 namespace {
 
-class LeaseWaitsTest : public testing::Test {
+class LeaseWaitsTest : public ::testing::Test {
  protected:
   std::shared_ptr<void> Wait(uint64_t inode) {
     return waits_.Begin(SessionId(1), SessionId(2), InodeId(inode));
