@@ -48,6 +48,7 @@ class MountObservation {
     mount_.files.ObserveServers({interval, probes_servers, [this] { sample_->Start(); }, on_end},
                                 report_);
     meter.RemoveSample(sample_);
+    if (probes_servers) AddEarlierErrors(meter);
     report_.set_version(CAIRN_VERSION);
     report_.set_is_halted(mount_.files.IsHalted());
     if (report_.has_cluster()) {
@@ -60,6 +61,14 @@ class MountObservation {
   }
 
  private:
+  void AddEarlierErrors(RequestMeter& meter) {
+    v1::RequestStats& total = *report_.mutable_total();
+    if (total.quota_errors() == 0 && meter.HasRecentlyReturned(EDQUOT, sample_->viewer()))
+      total.set_quota_errors(1);
+    if (total.no_space_errors() == 0 && meter.HasRecentlyReturned(ENOSPC, sample_->viewer()))
+      total.set_no_space_errors(1);
+  }
+
   // It begins with a slash if the mount knows it completely.
   std::string PathInMount(InodeId inode) const {
     if (inode == mount_.link->root()) return "/";
@@ -95,7 +104,7 @@ class MountObservation {
     return {locked.begin(), locked.end()};
   }
 
-  // Of a file that only others have used, the viewer learns just which mount holds it.
+  // Of a file that only others have used, a waiting viewer learns just which mount holds it.
   void NameBlockedFiles(google::protobuf::RepeatedPtrField<v1::Blocker>& blockers) const {
     for (v1::Blocker& blocker : blockers) {
       const InodeId inode(blocker.inode());
@@ -104,6 +113,9 @@ class MountObservation {
           std::ranges::count(report_.waiting(), inode.value, &v1::WaitingCall::inode) > 0;
       is_visible ? blocker.set_path(PathInMount(inode)) : blocker.clear_inode();
     }
+    if (report_.waiting_count() > 0) return;
+    const auto is_hidden = [](const v1::Blocker& blocker) { return blocker.inode() == 0; };
+    blockers.erase(std::remove_if(blockers.begin(), blockers.end(), is_hidden), blockers.end());
   }
 
   const MountContext& mount_;

@@ -12,6 +12,8 @@
 namespace cairn::fuse {
 namespace {
 
+constexpr Duration kSpaceErrorMemory = std::chrono::minutes(1);
+
 // Returns the names by opcode. Variants of one operation share a name.
 std::vector<std::string> RequestNames() {
   // clang-format off
@@ -67,6 +69,13 @@ void RequestMeter::Record(const CallWatch::Request& request, std::span<const iov
     activity_.CountLatency(duration);
     answered.retries = trace.retries;
   }
+  if (answered.error == EDQUOT || answered.error == ENOSPC) {
+    const absl::MutexLock lock(&mu_);
+    std::erase_if(space_errors_, [&](const auto& last) {
+      return request.began - last.second > kSpaceErrorMemory;
+    });
+    space_errors_[{answered.error, request.uid}] = clock_.Now();
+  }
   if (!has_samples_) return;
   answered.latency = duration;
   answered.has_waited = trace.waits > 0;
@@ -92,6 +101,14 @@ void RequestMeter::RemoveSample(const std::shared_ptr<RequestSample>& sample) {
   const absl::MutexLock lock(&mu_);
   std::erase(samples_, sample);
   has_samples_ = !samples_.empty();
+}
+
+bool RequestMeter::HasRecentlyReturned(int error, const StatsViewer& viewer) {
+  const absl::ReaderMutexLock lock(&mu_);
+  return std::ranges::any_of(space_errors_, [&](const auto& last) {
+    return last.first.first == error && viewer.Sees(last.first.second) &&
+           clock_.Now() - last.second < kSpaceErrorMemory;
+  });
 }
 
 void RequestMeter::SetCalls(CallWatch* calls) {

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -19,6 +20,7 @@
 namespace cairn::fuse {
 
 class RequestSample;
+struct StatsViewer;
 
 // Variants of one operation share a name.
 std::string OperationName(uint32_t opcode);
@@ -35,6 +37,8 @@ class RequestMeter {
   bool AddSample(const std::shared_ptr<RequestSample>& sample);
   void RemoveSample(const std::shared_ptr<RequestSample>& sample);
   void SetCalls(CallWatch* calls);
+  // Programs exit at the first EDQUOT or ENOSPC, so each user's last ones are kept for a minute.
+  bool HasRecentlyReturned(int error, const StatsViewer& viewer);
 
   v1::ActivityReport Report();
   void Collect(Scrape& scrape) const;
@@ -46,6 +50,8 @@ class RequestMeter {
   std::atomic<bool> has_samples_{false};
   absl::Mutex mu_;
   std::vector<std::shared_ptr<RequestSample>> samples_ ABSL_GUARDED_BY(mu_);
+  std::map<std::pair<int, uint32_t>, BootTime> space_errors_
+      ABSL_GUARDED_BY(mu_);  // By errno and user.
   CallWatch* calls_ ABSL_GUARDED_BY(mu_) = nullptr;
 };
 

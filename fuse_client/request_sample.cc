@@ -90,10 +90,17 @@ RequestSample::Thread& RequestSample::FindThread(const CallWatch::Request& reque
 
 void RequestSample::Add(const AnsweredRequest& answered) {
   if (!is_started_) return;
-  const CallWatch::Request& request = answered.request;
+  CallWatch::Request request = answered.request;
   const absl::MutexLock lock(&mu_);
-  // The kernel sends a release in nobody's name.
-  if (request.opcode != FUSE_RELEASE && request.opcode != FUSE_RELEASEDIR) ++requests_of_all_;
+  // The kernel sends a release as root, and older ones also without the thread.
+  if (request.opcode == FUSE_RELEASE || request.opcode == FUSE_RELEASEDIR) {
+    const auto closer = users_of_threads_.find(request.thread);
+    if (closer == users_of_threads_.end()) return;
+    request.uid = closer->second;
+  } else if (users_of_threads_.size() < kMaxSampledThreads) {
+    users_of_threads_[request.thread] = request.uid;
+  }
+  ++requests_of_all_;
   Thread& thread = FindThread(request);
   Program& program = *thread.program;
   program.counts.Add(answered);

@@ -93,6 +93,7 @@ class RequestSample {
   absl::Mutex mu_;
   uint64_t requests_of_all_ ABSL_GUARDED_BY(mu_) = 0;
   absl::flat_hash_map<std::pair<uint32_t, uint32_t>, Thread> threads_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_map<uint32_t, uint32_t> users_of_threads_ ABSL_GUARDED_BY(mu_);
   std::map<ProcessKey, Counts> processes_ ABSL_GUARDED_BY(mu_);
   std::map<std::pair<uint32_t, std::string>, Program> programs_ ABSL_GUARDED_BY(mu_);
   // The rest has only what the viewer sees.

@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <future>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "cli/diagnosis/findings.h"
 #include "cli/diagnosis/host_checks.h"
 #include "cli/diagnosis/mount_report.h"
 #include "cli/diagnosis/report_text.h"
+#include "cli/monitoring/health_through_mount.h"
 #include "cli/verb.h"
 #include "common/printable.h"
 #include "rpc/certificate.h"
@@ -42,12 +44,33 @@ Result<std::vector<MountEntry>> ChooseMountsToExamine(const DoctorOptions& optio
   return mounts;
 }
 
-Examination ExamineMount(const MountEntry& mount) {
+// The query can hang with the mount, so its thread may be abandoned.
+std::future<v1::GetHealthResponse> StartHealthQuery(const std::string& path) {
+  std::packaged_task query(
+      [path] { return FetchHealthThroughMount(path).value_or(v1::GetHealthResponse()); });
+  std::future<v1::GetHealthResponse> health = query.get_future();
+  std::thread(std::move(query)).detach();
+  return health;
+}
+
+void AddHealthFindings(const std::string& path, std::vector<DoctorFinding>& findings) {
+  std::future<v1::GetHealthResponse> query = StartHealthQuery(path);
+  if (query.wait_for(std::chrono::seconds(2)) != std::future_status::ready) return;
+  const v1::GetHealthResponse health = query.get();
+  for (const v1::HealthItem& item : health.items()) {
+    if (item.severity() == "error" || item.code() == "QUOTA_FULL")
+      findings.push_back({Printable(item.code()), item.subject() + ": " + item.text(),
+                          "Run 'cairn health --advice'."});
+  }
+}
+
+Examination ExamineMount(const MountEntry& mount, const std::string& path) {
   Examination result{Printable(mount.mount_point)};
   Result<v1::MountReport> report = ObserveMount(mount, kDoctorInterval, /*probes_servers=*/true);
   if (report) {
     ExplainWaitingCalls(*report);
     result.findings = DiagnoseMount(*report, SystemClock().WallNow().seconds);
+    if (report->has_cluster()) AddHealthFindings(path, result.findings);
     result.report = *std::move(report);
   } else if (report.error().code() == ErrorCode::kUnavailable) {
     result.findings = {{"MOUNT_DEAD", report.error().message(),
@@ -91,8 +114,9 @@ void PrintExamination(const Examination& examination, const Console& console) {
                                Printable(report.certificate().file()),
                                CertificateTimeText(report.certificate().not_after()));
   if (!report.version().empty() && !report.has_cluster())
-    console.out
-        << "Disks, leases and lock holders were not checked: that needs a leader of release 0.4.\n";
+    console.out << "Disks, leases and lock holders were not checked: "
+                << (report.leader_error().empty() ? "the leader is older than 0.4.\n"
+                                                  : "no leader responds.\n");
   if (report.interval_ms() > 0) PrintReportSummary(report, console);
   PrintServerContacts(report, console);
   PrintWaitingCalls(report, /*max_rows=*/5, console);
@@ -106,7 +130,8 @@ void PrintExamination(const Examination& examination, const Console& console) {
   if (!examination.findings.empty()) return;
   console.out << "\n"
               << Paint(console, Colour::kGood, "No problem found.")
-              << (report.interval_ms() > 0 && report.total().requests() == 0
+              << (report.interval_ms() > 0 &&
+                          report.total().requests() + report.waiting_count() == 0
                       ? " Run this again while the slow program is running.\n"
                       : "\n");
 }
@@ -126,7 +151,8 @@ Result<ExitCode> RunDoctor(const DoctorOptions& options, const Console& console)
   std::vector<std::future<Examination>> running;
   running.reserve(mounts.size());
   for (const MountEntry& mount : mounts)
-    running.push_back(std::async(std::launch::async, ExamineMount, mount));
+    running.push_back(std::async(std::launch::async, ExamineMount, mount,
+                                 options.path.value_or(mount.mount_point)));
   if (mounts.empty()) running.push_back(std::async(std::launch::deferred, ExamineHost));
   Json all = Json::array();
   ExitCode code = ExitCode::kOk;

@@ -112,15 +112,17 @@ void ExplainServerWait(const v1::MountReport& report, v1::WaitingCall& call) {
   }
 }
 
-void DiagnoseReachability(const v1::MountReport& report, DoctorFindings& findings) {
+// Reports either the servers that requests are waiting for, or the others.
+void DiagnoseReachability(const v1::MountReport& report, bool awaited, DoctorFindings& findings) {
   // A saturated link can delay a probe beyond its timeout.
   const bool is_congested = IsLinkSaturated(report) && LinkMbit(report) < kSlowLinkMbit;
-  if (!report.leader_error().empty() && !is_congested) {
+  if (awaited && !report.leader_error().empty() && !is_congested) {
     findings.push_back({"NO_LEADER", "No metaserver leader responds: " + report.leader_error(),
                         "Check this host's network, then run 'cairn meta ls' on a server to see "
                         "whether there is a quorum."});
   }
   for (const v1::ServerContact& server : report.servers()) {
+    if (awaited != (!server.is_metaserver() && server.waiting_share() > 0)) continue;
     if (server.error().empty() || (is_congested && server.received_bytes() > 0)) continue;
     findings.push_back(
         {"SERVER_UNREACHABLE",
@@ -173,9 +175,7 @@ void DiagnoseContention(const v1::MountReport& report, DoctorFindings& findings)
   }
   const auto& leases = report.cluster().leases();
   double share = 0;
-  for (const v1::Blocker& lease : leases) {
-    if (!lease.path().empty() || report.waiting_count() > 0) share += lease.time_share();
-  }
+  for (const v1::Blocker& lease : leases) share += lease.time_share();
   if (share >= kContendedShare || (share > 0 && IsContended(report, leases[0]))) {
     const v1::Blocker& worst = leases[0];
     findings.push_back(
@@ -213,11 +213,11 @@ void DiagnoseRefusals(const v1::MountReport& report, DoctorFindings& findings) {
   if (report.total().quota_errors() > 0 ||
       (FindLongWait(report, v1::WaitingCall::QUOTA) != nullptr && report.leader_error().empty())) {
     findings.push_back(
-        {"QUOTA_LIMIT", "Writes fail or wait because a quota is exhausted.",
+        {"QUOTA_LIMIT", "A write has hit a quota within the last minute.",
          "Run 'cairn quota show' on the directory, then free space or have the limit raised."});
   }
   if (report.total().no_space_errors() > 0) {
-    findings.push_back({"NO_SPACE", "Writes fail because the cluster is out of space.",
+    findings.push_back({"NO_SPACE", "A write has failed for lack of space within the last minute.",
                         "Run 'cairn df' and 'cairn health', then free space or add disks."});
   }
 }
@@ -243,9 +243,10 @@ void ExplainWaitingCalls(v1::MountReport& report) {
 std::vector<DoctorFinding> DiagnoseMount(const v1::MountReport& report, int64_t now_seconds) {
   DoctorFindings findings;
   DiagnoseRefusals(report, findings);
-  DiagnoseReachability(report, findings);
+  DiagnoseReachability(report, /*awaited=*/true, findings);
   DiagnoseHardware(report, findings);
   DiagnoseContention(report, findings);
+  DiagnoseReachability(report, /*awaited=*/false, findings);
   if (findings.empty() && report.waiting_size() > 0 &&
       report.waiting(0).waited_us() >= kStalledCallUs && !IsLinkSaturated(report)) {
     findings.push_back(

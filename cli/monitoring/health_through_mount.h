@@ -12,8 +12,8 @@ namespace cairn {
 // kNotFound: nothing is mounted. kInvalidArgument: several clusters are.
 Result<std::string> FindDefaultMountPath();
 
-// Reports the cluster's problems, and the quotas of `path` and the caller. Without a leader it
-// blocks for the mount's timeout. kUnimplemented: the mount or the leader is older than 0.4.
+// Reports the cluster's problems, and the quotas of `path` and the caller. kUnavailable: no
+// leader responds. kUnimplemented: the mount or the leader is older than 0.4.
 Result<v1::GetHealthResponse> FetchHealthThroughMount(const std::string& path);
 
 }  // namespace cairn

@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "cli/files/owner_names.h"
+#include "cli/mounts/mount_sync.h"
 #include "common/printable.h"
 #include "common/proc_file.h"
 
@@ -51,6 +52,13 @@ std::string DescribeUseOfMount(const std::filesystem::path& process, const Mount
 Status WithUnmountBlockers(const Status& refusal, const MountEntry& mount) {
   constexpr size_t kMaxBlockers = 20;
   if (refusal.code() != ErrorCode::kInUse) return refusal;
+  // fusermount3 reports this as it does a busy mount.
+  if (const auto owner = OwnerOfMount(mount.device);
+      owner && ::geteuid() != 0 && ::geteuid() != owner->uid) {
+    return Status::Error(ErrorCode::kPermission,
+                         "cannot unmount {}: it was mounted by {}; use sudo",
+                         Printable(mount.mount_point), OwnerName(owner->uid, true));
+  }
   std::vector<std::string> blockers;
   for (const MountEntry& other : ListMounts()) {
     if (other.parent_id == mount.id)
@@ -63,7 +71,7 @@ Status WithUnmountBlockers(const Status& refusal, const MountEntry& mount) {
         ::stat(process.c_str(), &owner) != 0)
       continue;
     const std::string use = DescribeUseOfMount(process, mount);
-    if (use.empty()) continue;
+    if (use.empty() || pid == ::getpid()) continue;
     const std::string name = ReadProcFile(process / "comm");
     blockers.push_back(fmt::format("{} (pid {}, user {}): {}",
                                    Printable(name.substr(0, name.size() - 1)), pid,

@@ -58,6 +58,17 @@ def a_mount_is_diagnosed_without_servers_and_when_it_is_stuck():
         assert first_finding(c) == "MOUNT_DEAD"
 
 
+def refusals_name_their_real_cause():
+    with shared_host() as c:
+        c.cairn("quota", "set", "--default-user", "--bytes", "1M")
+        assert "quota" in refusal_of(c, ADA, "head -c 5M /dev/urandom >big")
+        assert first_finding(c) == "QUOTA_LIMIT"
+        assert "mounted by root" in refusal_of(c, ADA, f"cairn umount {c.mount}", "/")
+        fstab = c.cairn("mount", "--print-fstab", "/mnt", "-o", "timeo=600", check=False)
+        assert fstab.returncode == 2 and "timeo" in fstab.stderr and not fstab.stdout, fstab
+
+
 if __name__ == "__main__":
     main(users_see_their_own_calls_and_root_sees_all, only_root_changes_the_log_level,
-         a_mount_is_diagnosed_without_servers_and_when_it_is_stuck)
+         a_mount_is_diagnosed_without_servers_and_when_it_is_stuck,
+         refusals_name_their_real_cause)
