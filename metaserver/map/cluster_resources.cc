@@ -60,10 +60,14 @@ Result<v1::Command> ClusterResources::PlanCreation(const v1::Pool& pool,
                                                    const MapSnapshot& map) const {
   std::vector<PlacementTarget> disks;
   for (const auto& [id, record] : map.servers) {
-    if (record.state() != v1::SERVER_IN_SERVICE) continue;
+    // The stored state outlasts the end of a maintenance.
+    if (record.state() == v1::SERVER_DRAINING) continue;
     PlacementTarget disk = LookAtTarget(map, registry_, record, WallTime());
     if (disk.view.presence == ServerView::Presence::kAlive) disks.push_back(std::move(disk));
   }
+  Prefer(disks, pool.copies(), [&](const PlacementTarget& disk) {
+    return map.servers.at(disk.id).maintenance_until().seconds() <= state_.Now().seconds();
+  });
   Prefer(disks, pool.copies(), [](const PlacementTarget& disk) { return !disk.view.ailing(); });
   std::vector<PlacementServer> servers;
   std::ranges::transform(disks, std::back_inserter(servers), ServerForNewGroups);

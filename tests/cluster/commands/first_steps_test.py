@@ -114,7 +114,7 @@ def status_tells_what_cairn_stores_and_that_the_cluster_is_down():
         c.down()
         for words in (["status"], ["server", "ls"], ["scrub", "start"]):
             assert_refused(c.cairn(*words, check=False), 5, "the dev cluster is down; "
-                           f"'cairn dev up --dir {c.directory}' starts it")
+                           f"start it with 'cairn dev up --dir {c.directory}'")
 
 
 def a_server_in_use_is_drained_before_it_is_removed():
@@ -266,6 +266,13 @@ def a_layout_does_not_reach_into_another_mount():
         assert sizes == [1, 16, 16], sizes
 
 
+def maintenance_does_not_block_the_first_write():
+    with cluster(**SMALL) as c:
+        c.cairn("server", "maintenance", 1, "--for", "1s")
+        write(c.mount / "file", 1 << 20)
+        assert run(binaries() / "cairn", "sync", c.mount, check=False).returncode == 0
+
+
 if __name__ == "__main__":
     main(the_readme_kills_a_server_and_is_told_of_the_same_one,
          a_server_with_another_number_is_called_by_both,
@@ -285,4 +292,5 @@ if __name__ == "__main__":
          a_configuration_that_cannot_be_meant_fails_the_check,
          the_help_has_groups_and_plain_words,
          a_layout_reaches_subdirectories_only_when_asked,
-         a_layout_does_not_reach_into_another_mount)
+         a_layout_does_not_reach_into_another_mount,
+         maintenance_does_not_block_the_first_write)
