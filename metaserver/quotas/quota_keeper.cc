@@ -6,7 +6,6 @@
 #include <map>
 #include <utility>
 
-#include "common/cluster_version.h"
 #include "metaserver/jobs/tree_job_steps.h"
 #include "metaserver/quotas/quota_status.h"
 #include "metaserver/quotas/standing.h"
@@ -32,11 +31,9 @@ bool IsLeftToJob(const v1::TreeJobCommand& step, QuotaId quota) {
          (step.kind() == v1::TreeJobCommand::BUILD && quota.kind() == QuotaId::Kind::kDirectory);
 }
 
-// A system call shows only EDQUOT. The outcome of a transaction is stored, so its text must match
-// that of older metaservers until the upgrade is finalized.
-bool ExplainsRefusal(const v1::Command& command, const v1::StateRecord& state) {
-  return command.has_tree_job() ||
-         (command.has_transact() && state.cluster_version() >= kDefaultQuotasClusterVersion);
+// A system call shows only EDQUOT.
+bool ExplainsRefusal(const v1::Command& command) {
+  return command.has_tree_job() || command.has_transact();
 }
 
 QuotaId QuotaOfOwner(uint64_t owner) {
@@ -134,7 +131,7 @@ void QuotaKeeper::FollowUse(QuotaId quota, const Amount& added) {
     Status room = standing->CheckRoom(part, 0, command_.time());
     if (room.ok()) continue;
     if (IsLeftToJob(command_.tree_job(), quota)) continue;
-    if (ExplainsRefusal(command_, txn_.state()) && room.code() == ErrorCode::kQuotaExceeded) {
+    if (ExplainsRefusal(command_) && room.code() == ErrorCode::kQuotaExceeded) {
       room = JobExceedsQuota(txn_, *standing, part, standing->used.*part, command_.time());
     }
     if (MayRefuseForQuota(command_)) {

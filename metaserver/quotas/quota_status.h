@@ -18,8 +18,7 @@ void AddSubjectPath(const ReadView& view, v1::QuotaSubject& subject);
 // Returns "12 inodes" or "60 MiB". Sizes are rounded up.
 std::string QuotaAmountText(RoomPart part, uint64_t amount);
 
-// Returns kQuotaExceeded for a job or transaction that would raise the usage to `needed`. The text
-// may be stored in a reply, so a change to it needs a new cluster version.
+// Returns kQuotaExceeded for a job or transaction that would raise the usage to `needed`.
 Status JobExceedsQuota(const ReadView& view, const Standing& standing, RoomPart part,
                        uint64_t needed, const v1::Time& now);
 
