@@ -109,7 +109,8 @@ void ServerObserver::Run(const MountedFileSystem::Observation& observation,
   for (const InodeId inode : observation.on_end()) request.add_locked_inodes(inode.value);
   if (auto cluster = AskLeader(request, std::chrono::seconds(2))) {
     *report.mutable_cluster() = *std::move(cluster);
-  } else if (IsTransient(cluster.error().code())) {
+  } else if (IsTransient(cluster.error().code()) ||
+             cluster.error().code() == ErrorCode::kAccessDenied) {
     report.set_leader_error(Printable(cluster.error().message(), 300));
   }
   report.set_leader(Printable(leader_.LeaderAddress().ToString()));

@@ -13,6 +13,7 @@
 #include "cli/monitoring/health_through_mount.h"
 #include "cli/verb.h"
 #include "common/printable.h"
+#include "health/item.h"
 #include "rpc/certificate.h"
 
 namespace cairn {
@@ -58,7 +59,7 @@ void AddHealthFindings(const std::string& path, std::vector<DoctorFinding>& find
   if (query.wait_for(std::chrono::seconds(2)) != std::future_status::ready) return;
   const v1::GetHealthResponse health = query.get();
   for (const v1::HealthItem& item : health.items()) {
-    if (item.severity() == "error" || item.code() == "QUOTA_FULL")
+    if (item.severity() == "error" || item.code() == HealthCodeName(HealthCode::kQuotaFull))
       findings.push_back({Printable(item.code()), item.subject() + ": " + item.text(),
                           "Run 'cairn health --advice'."});
   }

@@ -16,6 +16,7 @@ using DoctorFindings = std::vector<DoctorFinding>;
 
 constexpr uint64_t kLongWaitUs = 1'000'000;
 constexpr uint64_t kStalledCallUs = 5'000'000;
+constexpr double kIdleShare = 0.1;
 constexpr double kSaturatedShare = 0.6;
 constexpr double kSlowLinkMbit = 150;  // A faster link that is saturated is just busy.
 constexpr uint64_t kLongRoundTripUs = 10'000;
@@ -86,6 +87,12 @@ bool IsContended(const v1::MountReport& report, const v1::Blocker& lease) {
          1000 * lease.waits() >= kContendedWaitsPerSecond * report.interval_ms();
 }
 
+bool AreChunkserversIdle(const v1::MountReport& report) {
+  return std::ranges::none_of(report.servers(), [](const v1::ServerContact& server) {
+    return !server.is_metaserver() && server.waiting_share() >= kIdleShare;
+  });
+}
+
 void ExplainServerWait(const v1::MountReport& report, v1::WaitingCall& call) {
   const bool is_data = call.cause() == v1::WaitingCall::CHUNKSERVER;
   const auto lease = std::ranges::find_if(report.cluster().leases(), [&](const v1::Blocker& each) {
@@ -104,8 +111,8 @@ void ExplainServerWait(const v1::MountReport& report, v1::WaitingCall& call) {
     call.set_detail(fmt::format("{} ({:.1f} Mbit/s)", LinkText(report), LinkMbit(report)));
   } else if (const v1::DiskActivity* disk = FindSlowDisk(report); is_data && disk != nullptr) {
     call.set_detail(SlowDiskName(*disk));
-  } else if (is_data && report.leader_error().empty()) {
-    call.set_detail(server == report.servers().end() ? "a chunkserver" : ContactText(*server));
+  } else if (is_data && report.leader_error().empty() && !AreChunkserversIdle(report)) {
+    call.set_detail(ContactText(*server));
   } else {
     call.set_cause(v1::WaitingCall::METASERVER);
     call.set_detail("metaserver " + report.leader());
@@ -117,9 +124,10 @@ void DiagnoseReachability(const v1::MountReport& report, bool awaited, DoctorFin
   // A saturated link can delay a probe beyond its timeout.
   const bool is_congested = IsLinkSaturated(report) && LinkMbit(report) < kSlowLinkMbit;
   if (awaited && !report.leader_error().empty() && !is_congested) {
-    findings.push_back({"NO_LEADER", "No metaserver leader responds: " + report.leader_error(),
-                        "Check this host's network, then run 'cairn meta ls' on a server to see "
-                        "whether there is a quorum."});
+    findings.push_back({"NO_LEADER",
+                        "No metaserver leader serves this mount: " + report.leader_error(),
+                        "Check this host's network. On a server, 'cairn meta ls' shows the quorum, "
+                        "and 'cairn export ls' which clients are allowed."});
   }
   for (const v1::ServerContact& server : report.servers()) {
     if (awaited != (!server.is_metaserver() && server.waiting_share() > 0)) continue;
@@ -204,6 +212,22 @@ void DiagnoseContention(const v1::MountReport& report, DoctorFindings& findings)
        "its writes, or use fewer threads."});
 }
 
+// REQUIRES: nothing else explains the delay.
+void DiagnoseMetaservers(const v1::MountReport& report, DoctorFindings& findings) {
+  const auto slow = std::ranges::find_if(report.operations(), [](const v1::OperationStats& each) {
+    return each.operation() != "setlkw" && each.stats().p50_us() >= kLongWaitUs / 2;
+  });
+  const auto leader =
+      std::ranges::find(report.servers(), report.leader(), &v1::ServerContact::address);
+  if (slow == report.operations().end() || leader == report.servers().end() ||
+      leader->waiting_share() < kSaturatedShare || !AreChunkserversIdle(report))
+    return;
+  findings.push_back({"SLOW_METASERVER",
+                      fmt::format("Each {} waits about {} for {}.", slow->operation(),
+                                  FormatMicroseconds(slow->stats().p50_us()), ContactText(*leader)),
+                      "Check the disks and the load of all metaservers, and run 'cairn meta ls'."});
+}
+
 void DiagnoseRefusals(const v1::MountReport& report, DoctorFindings& findings) {
   if (report.is_halted()) {
     findings.push_back(
@@ -246,12 +270,13 @@ std::vector<DoctorFinding> DiagnoseMount(const v1::MountReport& report, int64_t 
   DiagnoseReachability(report, /*awaited=*/true, findings);
   DiagnoseHardware(report, findings);
   DiagnoseContention(report, findings);
+  if (findings.empty()) DiagnoseMetaservers(report, findings);
   DiagnoseReachability(report, /*awaited=*/false, findings);
   if (findings.empty() && report.waiting_size() > 0 &&
       report.waiting(0).waited_us() >= kStalledCallUs && !IsLinkSaturated(report)) {
-    findings.push_back(
-        {"CALL_STALLED", WaitText(report.waiting(0)) + ".",
-         "Check that server's load and log, and run 'cairn health' and 'cairn top'."});
+    findings.push_back({"CALL_STALLED", WaitText(report.waiting(0)) + ".",
+                        "Check the mount's log, the network (MTU) and that server's load, and run "
+                        "'cairn health' and 'cairn top'."});
   }
   const int64_t not_after = report.certificate().not_after();
   if (not_after != 0 && not_after < now_seconds + kExpiryWarningSeconds) {

@@ -21,6 +21,6 @@ cairn_test(cli_test
     repair/repair_text_test.cc repair/repair_verbs_test.cc repair/scrub_verbs_test.cc
     setup/cluster_birth_test.cc setup/cluster_init_test.cc setup/config_verbs_test.cc
     tls/certificates_test.cc tls/tls_verbs_test.cc
-    trash/undo_plan_test.cc trash/trash_text_test.cc
+    trash/undo_plan_test.cc trash/trash_text_test.cc diagnosis/findings_test.cc
   DEPS cairn_cli)
 target_link_libraries(cli_test PRIVATE OpenSSL::SSL)
