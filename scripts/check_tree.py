@@ -713,7 +713,7 @@ def architecture():
     for folder, allowed in MAY_INCLUDE.items():
         names = {re.sub(r"/[^/]+\.h$", "", a) for a in allowed}
         rows.append(f"| `{folder}` | " + ", ".join(f"`{n}`" for n in sorted(names)) + " |")
-    return "## Who may include whom\n| folder | may include |\n|---|---|\n" + "\n".join(rows) + "\n"
+    return "## Include rules\n| folder | may include |\n|---|---|\n" + "\n".join(rows) + "\n"
 
 
 def self_test():

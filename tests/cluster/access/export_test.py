@@ -81,7 +81,8 @@ def the_verbs_say_what_they_did():
                 ("set x --path / --squash all --anonuid -1", 2, "--anonuid"),
                 ("set x --path /none", 3, "has no directory /none"),
                 ("set x --path /srv/web/sub/page", 1, "not a directory"),
-                ("remove x", 3, 'no export "x"'), ("remove", 2, "name"), ("ls more", 2, "more")]:
+                ("remove x", 3, 'export "x" does not exist'), ("remove", 2, "name"),
+                ("ls more", 2, "more")]:
             assert_fails(export(words), code, text)
         says("remove db --json", '{"removed":"db","last":false,"ended_sessions":0}\n')
         web.rename(web.with_name("old"))

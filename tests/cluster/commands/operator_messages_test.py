@@ -34,8 +34,8 @@ def the_life_of_a_server_is_told():
         assert "DRAIN_STUCK" in c.health_codes(), c.health()
         c.cairn("server", "undrain", server)
         assert "DRAIN_STUCK" not in c.health_codes()
-        wait_for_output(c, ["events"], rf"SERVER_DRAINING +chunkserver {server} +drain ordered by "
-                        r"admin-test from \S*127.0.0.1")
+        wait_for_output(c, ["events"], rf"SERVER_DRAINING +chunkserver {server} +drain requested "
+                        r"by admin-test from \S*127.0.0.1")
 
         c.kill("chunk", 2)
         wait_for_output(c, ["events"], rf"SERVER_DOWN +chunkserver {server} ")

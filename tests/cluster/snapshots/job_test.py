@@ -151,7 +151,7 @@ def a_clone_equals_its_source_takes_no_room_and_goes_its_own_way():
             ("clone", str(c.mount / "copy"))]
         assert_fails(cairn("clone", source, c.mount / "copy"), 1, "exists")
         assert_fails(cairn("clone", source, c.mounts[1] / "new"), 1, "different mounts")
-        assert_fails(cairn("job", "cancel", "1", "--mount", c.mount), 3, "finished already")
+        assert_fails(cairn("job", "cancel", "1", "--mount", c.mount), 3, "already finished")
 
         for name in ("images", "projects/vision"):
             (c.mount / name).mkdir(parents=True)
