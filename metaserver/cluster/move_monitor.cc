@@ -155,7 +155,7 @@ void MoveMonitor::TellProgress(v1::Rebalance rebalance) {
 Result<bool> MoveMonitor::PlanGenerations(Term term, const MapSnapshot& map,
                                           const ClusterShape& shape) {
   const auto targets = static_cast<uint32_t>(std::ranges::count_if(map.servers, [&](auto& entry) {
-    return entry.second.state() == v1::SERVER_IN_SERVICE &&
+    return entry.second.state() != v1::SERVER_DRAINING &&
            shape.targets.at(entry.first).view.presence == ServerView::Presence::kAlive;
   }));
   for (const auto& [id, pool] : map.pools) {

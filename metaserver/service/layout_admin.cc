@@ -24,7 +24,7 @@ Status CheckNewPool(uint32_t copies, const MapSnapshot& map, const ServerRegistr
   uint32_t in_service = 0;
   for (const auto& [id, record] : map.servers) {
     const bool gone = registry.View(record).presence == ServerView::Presence::kGone;
-    in_service += !gone && record.state() == v1::SERVER_IN_SERVICE ? 1 : 0;
+    in_service += !gone && record.state() != v1::SERVER_DRAINING ? 1 : 0;
   }
   if (copies > in_service) {
     return Status::Error(ErrorCode::kInvalidArgument,
