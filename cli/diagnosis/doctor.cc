@@ -59,7 +59,8 @@ void AddHealthFindings(const std::string& path, std::vector<DoctorFinding>& find
   if (query.wait_for(std::chrono::seconds(2)) != std::future_status::ready) return;
   const v1::GetHealthResponse health = query.get();
   for (const v1::HealthItem& item : health.items()) {
-    if (item.severity() == "error" || item.code() == HealthCodeName(HealthCode::kQuotaFull))
+    if (item.severity() == "error" || item.code() == HealthCodeName(HealthCode::kNearFull) ||
+        item.code() == HealthCodeName(HealthCode::kQuotaFull))
       findings.push_back({Printable(item.code()), item.subject() + ": " + item.text(),
                           "Run 'cairn health --advice'."});
   }

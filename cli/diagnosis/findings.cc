@@ -16,6 +16,7 @@ using DoctorFindings = std::vector<DoctorFinding>;
 
 constexpr uint64_t kLongWaitUs = 1'000'000;
 constexpr uint64_t kStalledCallUs = 5'000'000;
+constexpr uint64_t kTrickleBytes = 1 << 20;
 constexpr double kIdleShare = 0.1;
 constexpr double kSaturatedShare = 0.6;
 constexpr double kSlowLinkMbit = 150;  // A faster link that is saturated is just busy.
@@ -131,7 +132,9 @@ void DiagnoseReachability(const v1::MountReport& report, bool awaited, DoctorFin
   }
   for (const v1::ServerContact& server : report.servers()) {
     if (awaited != (!server.is_metaserver() && server.waiting_share() > 0)) continue;
-    if (server.error().empty() || (is_congested && server.received_bytes() > 0)) continue;
+    if (server.error().empty() ||
+        (is_congested && server.sent_bytes() + server.received_bytes() > 0))
+      continue;
     findings.push_back(
         {"SERVER_UNREACHABLE",
          fmt::format("This host cannot reach {}: {}", ContactText(server), server.error()),
@@ -212,20 +215,28 @@ void DiagnoseContention(const v1::MountReport& report, DoctorFindings& findings)
        "its writes, or use fewer threads."});
 }
 
-// REQUIRES: nothing else explains the delay.
-void DiagnoseMetaservers(const v1::MountReport& report, DoctorFindings& findings) {
+// Large transfers may take long, so only a trickle counts. REQUIRES: nothing else explains it.
+void DiagnoseSlowServers(const v1::MountReport& report, DoctorFindings& findings) {
   const auto slow = std::ranges::find_if(report.operations(), [](const v1::OperationStats& each) {
     return each.operation() != "setlkw" && each.stats().p50_us() >= kLongWaitUs / 2;
   });
-  const auto leader =
-      std::ranges::find(report.servers(), report.leader(), &v1::ServerContact::address);
-  if (slow == report.operations().end() || leader == report.servers().end() ||
-      leader->waiting_share() < kSaturatedShare || !AreChunkserversIdle(report))
-    return;
-  findings.push_back({"SLOW_METASERVER",
-                      fmt::format("Each {} waits about {} for {}.", slow->operation(),
-                                  FormatMicroseconds(slow->stats().p50_us()), ContactText(*leader)),
-                      "Check the disks and the load of all metaservers, and run 'cairn meta ls'."});
+  const bool is_metadata = AreChunkserversIdle(report);
+  const auto server = std::ranges::find_if(report.servers(), [&](const v1::ServerContact& each) {
+    return each.is_metaserver() == is_metadata && each.waiting_share() >= kSaturatedShare;
+  });
+  if (slow == report.operations().end() || server == report.servers().end()) return;
+  const std::string text =
+      fmt::format("Each {} waits about {} for {}", slow->operation(),
+                  FormatMicroseconds(slow->stats().p50_us()), ContactText(*server));
+  const uint64_t bytes = report.total().read_bytes() + report.total().written_bytes();
+  if (is_metadata) {
+    findings.push_back(
+        {"SLOW_METASERVER", text + ".",
+         "Check the disks and the load of all metaservers, and run 'cairn meta ls'."});
+  } else if (slow->stats().requests() > 1 && bytes < kTrickleBytes) {
+    findings.push_back({"SLOW_CHUNKSERVER", text + " or its replicas.",
+                        "'cairn where FILE' lists them. Check their CPU, memory and network."});
+  }
 }
 
 void DiagnoseRefusals(const v1::MountReport& report, DoctorFindings& findings) {
@@ -270,7 +281,7 @@ std::vector<DoctorFinding> DiagnoseMount(const v1::MountReport& report, int64_t 
   DiagnoseReachability(report, /*awaited=*/true, findings);
   DiagnoseHardware(report, findings);
   DiagnoseContention(report, findings);
-  if (findings.empty()) DiagnoseMetaservers(report, findings);
+  if (findings.empty()) DiagnoseSlowServers(report, findings);
   DiagnoseReachability(report, /*awaited=*/false, findings);
   if (findings.empty() && report.waiting_size() > 0 &&
       report.waiting(0).waited_us() >= kStalledCallUs && !IsLinkSaturated(report)) {

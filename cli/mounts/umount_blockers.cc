@@ -82,9 +82,9 @@ Status WithUnmountBlockers(const Status& refusal, const MountEntry& mount) {
     blockers.push_back(fmt::format("and {} more", count - kMaxBlockers));
   }
   if (blockers.empty())
-    blockers.emplace_back(
-        ::geteuid() == 0 ? "a call in progress, a loop device or a process in another namespace"
-                         : "a process that only root can see");
+    blockers.emplace_back(::geteuid() == 0
+                              ? "a call in progress, a socket, a loop device or another namespace"
+                              : "a process that only root can see");
   return Status::Error(ErrorCode::kInUse,
                        "cannot unmount {}: target is busy. Stop what uses it, or use --lazy:\n  {}",
                        Printable(mount.mount_point), fmt::join(blockers, "\n  "));

@@ -34,6 +34,9 @@ TEST(DoctorFindingsTest, SlowSyncsBlameTheMetaserverOnlyWhileChunkserversAreIdle
       "servers { address: 'm' is_metaserver: true waiting_share: 1 } ";
   EXPECT_EQ(DiagnosedCodes(slow), "SLOW_METASERVER ");
   EXPECT_EQ(DiagnosedCodes(slow + "servers { waiting_share: 0.9 }"), "");
+  EXPECT_EQ(DiagnosedCodes("operations { stats { requests: 3 p50_us: 900000 } } "
+                           "servers { waiting_share: 0.9 }"),
+            "SLOW_CHUNKSERVER ");
 }
 
 TEST(DoctorFindingsTest, AnExpiredCertificateExplainsAMissingLeader) {
