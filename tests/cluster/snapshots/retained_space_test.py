@@ -216,7 +216,7 @@ def a_dead_host_stops_only_the_trees_that_need_it():
         assert "LOST" in c.health_codes()
         run("rm", "-r", scratch)
         restored = run(CAIRN, "trash", "restore", scratch, check=False)
-        assert restored.returncode == 7 and "first spread," in restored.stderr, restored
+        assert restored.returncode == 7 and "including spread," in restored.stderr, restored
         run("rm", "-r", scratch)
         assert "(in the trash)" in c.cairn("pool", "rm", 2, check=False).stderr
         c.empty_trash()

@@ -25,7 +25,7 @@ TEST_F(FaultHealthTest, TheFailureOfACopyIsForgottenWhenTheDiskIsHeard) {
   Run(1s);
   SwitchOff(1);
   Run(4s);
-  EXPECT_THAT(Health("CHUNKSERVER_DOWN"), ::testing::EndsWith(" s"));
+  EXPECT_THAT(Health("CHUNKSERVER_DOWN"), ::testing::EndsWith(" seconds"));
 }
 
 TEST_F(FaultHealthTest, MetadataFromBeforeVersion3IsNamedAlthoughItCannotRecordThat) {
