@@ -3,6 +3,7 @@
 import dataclasses
 import errno
 import itertools
+import operator
 import os
 import pathlib
 from collections.abc import Iterable, Iterator
@@ -97,7 +98,7 @@ def _follow(directory: Directory, request: Message, page: Message, cursor: _Curs
         while True:
             # The two arrivals of an exchange share a revision.
             for revision, changes in itertools.groupby(page.get("changes", []),
-                                                       lambda told: told["revision"]):
+                                                       operator.itemgetter("revision")):
                 yield from map(_change_of, changes)
                 if cursor:
                     cursor.save(page, revision)

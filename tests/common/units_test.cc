@@ -6,6 +6,10 @@
 
 #include "common/config.h"
 
+#ifndef CAIRN_DURATIONS  // The build passes an absolute path.
+#define CAIRN_DURATIONS "tests/common/durations.txt"
+#endif
+
 namespace cairn {
 namespace {
 
