@@ -65,7 +65,7 @@ def snapshots_and_restores_bypass_no_quota():
         script_as(c, ADA, "cairn snapshot create inbox s; cairn snapshot restore inbox s --to copy")
         assert (c.mount / "copy/file").stat().st_uid == ADA
         c.cairn("quota", "set", c.mount / "above/data", "--bytes", "10M")
-        assert "below it has a quota" in refusal_of(c, ADA, "cairn snapshot create above")
+        assert "subdirectory has a quota" in refusal_of(c, ADA, "cairn snapshot create above")
         script_as(c, ADA, "cairn snapshot create plain")
         c.cairn("quota", "set", "--group", TEAM, "--bytes", "10M")
         assert f"group {TEAM}" in refusal_of(c, ADA, "cairn snapshot create plain")
