@@ -24,6 +24,7 @@ constexpr uint64_t kLongRoundTripUs = 10'000;
 constexpr double kContendedShare = 0.2;
 constexpr uint32_t kContendedWaitsPerSecond = 10;
 constexpr uint64_t kSlowDiskUs = 100'000;
+constexpr uint64_t kSlowDiskAmongPeersUs = 40'000;
 constexpr uint64_t kSlowDiskFactor = 8;  // Relative to the median disk.
 
 std::string HolderText(const v1::Blocker& blocker) {
@@ -73,8 +74,10 @@ uint64_t DiskDelayUs(const v1::DiskActivity& disk) {
 const v1::DiskActivity* FindSlowDisk(const v1::MountReport& report) {
   const auto& disks = report.cluster().slowest_disks();
   const auto slowest = std::ranges::max_element(disks, {}, DiskDelayUs);
-  const uint64_t limit = std::clamp(kSlowDiskFactor * report.cluster().median_disk_latency_us(),
-                                    kSlowDiskUs, kLongWaitUs);
+  const uint64_t median = report.cluster().median_disk_latency_us();
+  const uint64_t limit =
+      median == 0 ? kSlowDiskUs
+                  : std::clamp(kSlowDiskFactor * median, kSlowDiskAmongPeersUs, kLongWaitUs);
   return slowest != disks.end() && DiskDelayUs(*slowest) >= limit ? &*slowest : nullptr;
 }
 
@@ -197,6 +200,7 @@ void DiagnoseContention(const v1::MountReport& report, DoctorFindings& findings)
                      HolderText(worst)),
          "Give each host its own file or directory, or use this one from a single host. If the "
          "other mount is stuck, run 'cairn doctor' there."});
+    return;  // The contending program would also look like a flood.
   }
   if (!report.has_flooder()) return;
   const v1::CallerStats& flooder = report.flooder();
