@@ -10,7 +10,7 @@ cairn_library(cairn_cli
     chunkservers/server_maintenance.cc chunkservers/server_remove.cc chunkservers/server_show.cc
     chunkservers/server_undrain.cc chunkservers/disk_readmit.cc chunkservers/readmit.cc
     chunkservers/removal_loss.cc files/copies.cc files/risk_text.cc files/search_pages.cc
-    monitoring/health_files.cc monitoring/health_through_mount.cc
+    monitoring/health_files.cc diagnosis/health_through_mount.cc
     connection/admin_client.cc connection/cluster_lookup.cc connection/server_processes.cc
     connection/survey.cc connection/server_argument.cc
     coordination/contents.cc coordination/freeze.cc coordination/get_put.cc

@@ -7,10 +7,10 @@
 #include <thread>
 
 #include "cli/diagnosis/findings.h"
+#include "cli/diagnosis/health_through_mount.h"
 #include "cli/diagnosis/host_checks.h"
 #include "cli/diagnosis/mount_report.h"
 #include "cli/diagnosis/report_text.h"
-#include "cli/monitoring/health_through_mount.h"
 #include "cli/verb.h"
 #include "common/printable.h"
 #include "health/item.h"

@@ -4,12 +4,12 @@
 
 #include "absl/strings/numbers.h"
 #include "cli/connection/admin_client.h"
+#include "cli/diagnosis/health_through_mount.h"
 #include "cli/files/owner_names.h"
 #include "cli/files/risk_text.h"
 #include "cli/help.h"
 #include "cli/metaservers/group_view.h"
 #include "cli/monitoring/health_files.h"
-#include "cli/monitoring/health_through_mount.h"
 #include "cli/verb.h"
 #include "health/item.h"
 #include "health/metaserver_health.h"

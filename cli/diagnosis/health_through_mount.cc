@@ -1,4 +1,4 @@
-#include "cli/monitoring/health_through_mount.h"
+#include "cli/diagnosis/health_through_mount.h"
 
 #include <filesystem>
 #include <vector>
