@@ -146,7 +146,7 @@ Result<ExitCode> Init(const InitOptions& options, const Console& console) {
   } else {
     console.out << "cluster " << birth.cluster_id << "\n";
     const uint64_t trash = options.trash_seconds.value_or(kCalendarDaySeconds);
-    console.out << fmt::format(
+    console.err << fmt::format(
         "Replication: {} of each chunk\nTrash retention: {}\n"
         "Next: start the chunkservers, check 'cairn status', then run 'cairn mount'.\n",
         CopiesText(birth.copies), trash == 0 ? "off" : DurationInWords(trash));
