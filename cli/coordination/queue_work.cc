@@ -6,6 +6,7 @@
 
 #include <cerrno>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -209,8 +210,12 @@ class QueueWorker {
   Result<JobAttempt> Finish(const v1::StepResult& job, const Descriptor& output,
                             JobAttempt attempt) {
     const Result<bool> is_done = Acknowledge(job, output);
-    if (is_done == true) return attempt;
-    if (!is_done && !IsFaultOfJob(job, is_done.error()) && !CanNeverFit(output)) {
+    if (is_done == true) {
+      oversized_jobs_.clear();
+      return attempt;
+    }
+    if (!is_done && !IsFaultOfJob(job, is_done.error()) &&
+        !IsOversized(job, output, is_done.error())) {
       return Fail(is_done.error().code(), "cannot complete job {}: {}", Printable(job.name()),
                   is_done.error().message());
     }
@@ -234,13 +239,20 @@ class QueueWorker {
             (options_.results && count_links(results_prefix_) > 0));
   }
 
-  // A smaller result may fit once there is space, and until then every job would fail.
-  bool CanNeverFit(const Descriptor& output) const {
+  // One large result must not end a shared worker, and a full disk must not fail every job.
+  bool IsOversized(const v1::StepResult& job, const Descriptor& output, const Status& error) {
+    constexpr uint64_t kMinOversizedBytes = 1U << 20;
+    constexpr size_t kMaxOversizedJobs = 3;
     struct stat result{};
     struct statvfs space{};
-    return options_.results && ::fstat(output.get(), &result) == 0 &&
-           ::statvfs(options_.results->c_str(), &space) == 0 && space.f_blocks > 0 &&
-           static_cast<uint64_t>(result.st_size) > space.f_blocks * space.f_frsize;
+    if (!options_.results || ::fstat(output.get(), &result) != 0) return false;
+    const auto size = static_cast<uint64_t>(result.st_size);
+    if (::statvfs(options_.results->c_str(), &space) == 0 && space.f_blocks > 0 &&
+        size > space.f_blocks * space.f_frsize)
+      return true;
+    if (error.code() != ErrorCode::kQuotaExceeded || size < kMinOversizedBytes) return false;
+    oversized_jobs_.insert(job.inode());
+    return oversized_jobs_.size() <= kMaxOversizedJobs;
   }
 
   // Returns what the job has lost, or "". An outage costs it no attempt while its time lasts.
@@ -319,7 +331,8 @@ class QueueWorker {
   bool is_asked_to_end_ = false;
   bool has_reported_blocked_ = false;
   bool are_results_jobs_ = false;
-  std::string history_;  // Of the current job, for its next attempt.
+  std::set<uint64_t> oversized_jobs_;  // Since the last success.
+  std::string history_;                // Of the current job, for its next attempt.
   const GroupWitness witness_;
   TransactionCaller queue_;
   TransactionCaller owner_;   // Its directory has the queue and the results at or below it.

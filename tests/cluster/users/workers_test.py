@@ -122,7 +122,8 @@ def a_job_that_cannot_be_finished_does_not_end_its_worker():
         assert "denied" in refusal_of(c, ADA, "cairn queue work q --results set -- cat")
         script_as(c, ADA, "cairn queue work q --results r --until-empty -- cat; test -s r/good")
         c.cairn("quota", "set", c.mount / "r", "--bytes", "4M")
-        script_as(c, ADA, """cairn queue put q --name huge 9M; cairn queue put q --name small 1
+        script_as(c, ADA, """cairn queue put q --name huge 9M; head -c 2M /dev/urandom >r/old
+            cairn queue put q --name large 3M; cairn queue put q --name small 1
             cairn queue work q --results r --until-empty -- sh -c 'head -c $(cat) /dev/urandom'
             test -s r/small""")
 
