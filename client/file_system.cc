@@ -295,10 +295,8 @@ class Mount final : public MountedFileSystem {
     });
   }
 
-  Status FsyncDirectory(InodeId inode) override {
-    return FsyncDirectoryFor(inode, [] { return 0; });
-  }
-  Status FsyncDirectoryFor(InodeId inode, const std::function<uint64_t()>& program) override;
+  Status FsyncDirectory(InodeId inode) override { return FsyncDirectoryFor(inode, {}); }
+  Status FsyncDirectoryFor(InodeId inode, const DirectorySyncer& syncer) override;
   Status FlushAll(Deadline deadline) override;
   Status WriteBackPages(Deadline deadline) override { return write_back_.WriteLastPages(deadline); }
   Deadline AwaitBacklog(Duration timeout) override { return write_back_.AwaitBacklog(timeout); }
@@ -321,6 +319,15 @@ class Mount final : public MountedFileSystem {
   }
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId inode, Duration timeout) override {
     return selective_.SyncAtOrBelow(who, inode, timeout);
+  }
+  Status SyncAllFor(const Identity& who, InodeId top, Duration timeout) override {
+    return selective_.SyncAllFor(who, top, timeout);
+  }
+  uint64_t CountCheckedPowerLosses() override { return power_.checked_everywhere(); }
+  bool HasLostPowerSince(uint64_t checked) override { return power_.known() > checked; }
+  Status AwaitPowerLossChecks() override { return power_.AwaitAllMounts(); }
+  Status MarkIncomplete(const std::vector<InodeId>& files) override {
+    return incomplete_.Mark(files);
   }
   Status AcceptIncomplete(const Identity& who, InodeId inode) override {
     return incomplete_.Accept(ForClusterVersion(who), inode);
@@ -505,7 +512,8 @@ class Mount final : public MountedFileSystem {
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   IncompleteFiles incomplete_{parts_, *this};
-  SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_};
+  PowerLossCheck power_{map_, unsynced_, write_back_, incomplete_};
+  SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_, power_};
   InterruptedJobs interrupted_{parts_, write_back_, incomplete_};
   CachedHoleCheck cached_holes_{parts_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
@@ -617,6 +625,10 @@ EventListener::Handlers Mount::EventHandlers() {
     return file != nullptr && file->writer().HasHandles();
   };
   handlers.allowances_recalled = [this](bool has_charges) { OnAllowancesRecalled(has_charges); };
+  handlers.before_request = [this](v1::ListenRequest& request) {
+    request.set_checked_power_losses(power_.checked_here());
+  };
+  handlers.replied = [this](const v1::ListenResponse& response) { power_.OnListenReply(response); };
   return handlers;
 }
 
@@ -765,11 +777,13 @@ Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
   return reopener_.CheckNothingLost(file);
 }
 
-Status Mount::FsyncDirectoryFor(InodeId inode, const std::function<uint64_t()>& program) {
-  RETURN_IF_ERROR(selective_.SyncClosedBelow(inode, options_.timeout));
+Status Mount::FsyncDirectoryFor(InodeId inode, const DirectorySyncer& syncer) {
+  RETURN_IF_ERROR(selective_.SyncClosedBelow(inode, syncer, options_.timeout));
   Status committed = metadata_operations_.SyncChanges(inode, SessionId());
   LossLog& losses = session_.losses();
-  if (losses.HasUntold()) RETURN_IF_ERROR(losses.TakeUntoldBelow(inode, program()));
+  if (!losses.HasUntold()) return committed;
+  const auto only_user = syncer.covers_all_users() ? std::nullopt : std::optional(syncer.uid);
+  RETURN_IF_ERROR(losses.TakeUntoldBelow(inode, syncer.program(), only_user));
   return committed;
 }
 
@@ -805,6 +819,7 @@ void Mount::EndSession() {
   for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) {
     if (file->NeedsSync()) file->OnBufferDropped(v1::MountLoss::CAUSE_UNMOUNTED, dropped);
   }
+  power_.Stop();
   incomplete_.Stop();
   (void)incomplete_.StoreMarks(Deadline::After(std::min(options_.timeout, kLastMarksTimeout))).ok();
   access_times_.CommitAll(Deadline::After(std::min(options_.timeout, kAccessTimesTimeout)));

@@ -218,6 +218,13 @@ struct WrittenFiles {
       moved{};  // Only renamed or linked here. Another mount may have written them.
 };
 
+// Who syncs a directory. The functions read /proc, and are called only when it matters.
+struct DirectorySyncer {
+  uint32_t uid = 0;
+  std::function<bool()> covers_all_users = [] { return true; };
+  std::function<uint64_t()> program = [] { return 0; };
+};
+
 class FileLocks;
 
 // Invalidates the kernel's cached attributes and pages when other mounts change a file.
@@ -351,8 +358,8 @@ class MountedFileSystem {
   // Waits until all changes of names and attributes so far are committed, and until the files below
   // the directory that were written and closed are on disk. Reports a loss among these files once.
   virtual Status FsyncDirectory(InodeId inode) = 0;
-  // Reports the loss once to each program. `program` is called only after a loss.
-  virtual Status FsyncDirectoryFor(InodeId inode, const std::function<uint64_t()>& /*program*/) {
+  // Reports the loss once to each program.
+  virtual Status FsyncDirectoryFor(InodeId inode, const DirectorySyncer& /*syncer*/) {
     return FsyncDirectory(inode);
   }
   virtual void Release(OpenFilePtr file) = 0;
@@ -377,6 +384,10 @@ class MountedFileSystem {
   // Waits while writes that are buffered now keep draining over a slow link. Returns the deadline
   // for syncing them, which is `timeout` after the last progress.
   virtual Deadline AwaitBacklog(Duration timeout) { return Deadline::After(timeout); }
+  // Does both, but does not wait for other users' files outside `top`.
+  virtual Status SyncAllFor(const Identity& /*who*/, InodeId /*top*/, Duration timeout) {
+    return SyncAll(AwaitBacklog(timeout));
+  }
   // Returns whether a chunkserver has acknowledged a write within this time.
   virtual bool HasWrittenWithin(Duration /*time*/) { return false; }
   // Returns what was lost at or below the inode since this user last asked about it.
@@ -392,6 +403,11 @@ class MountedFileSystem {
                                           Duration /*timeout*/) {
     return LostFiles();
   }
+  // The count grows when all mounts have marked the files that a power loss has damaged.
+  virtual uint64_t CountCheckedPowerLosses() { return 0; }
+  virtual bool HasLostPowerSince(uint64_t /*checked*/) { return false; }
+  virtual Status AwaitPowerLossChecks() { return OkStatus(); }
+  virtual Status MarkIncomplete(const std::vector<InodeId>& /*files*/) { return OkStatus(); }
   // Clears the mark of an incomplete file.
   virtual Status AcceptIncomplete(const Identity& /*who*/, InodeId /*inode*/) { return OkStatus(); }
   // Returns whether bytes that were just read may lack writes of this mount. It syncs the file only

@@ -83,6 +83,16 @@ Status IncompleteFiles::StoreMarks(Deadline deadline, const FileFilter& filter) 
   return OkStatus();
 }
 
+Status IncompleteFiles::Mark(const std::vector<InodeId>& files) {
+  v1::LossMark mark;
+  mark.set_generation(UINT64_MAX);  // No truncation is newer.
+  for (const InodeId file : files) {
+    Status stored = StoreMark({file, 0, mark}, Deadline::After(mount_.options.timeout));
+    if (MayRetryUnchanged(stored.code())) return stored;
+  }
+  return mount_.metadata.delegation().Flush(Deadline::After(mount_.options.timeout));
+}
+
 void IncompleteFiles::StoreMarksSoon() {
   if (is_storing_ || mount_.session.losses().ListPendingMarks().empty()) return;
   is_storing_ = true;

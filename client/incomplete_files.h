@@ -32,6 +32,8 @@ class IncompleteFiles {
   // The error names the first few that the caller may list, relative to `top`.
   Result<LostFiles> FindAtOrBelow(const Identity& who, InodeId top);
   Status Accept(const Identity& who, InodeId file);
+  // Marks files that have lost no writes themselves.
+  Status Mark(const std::vector<InodeId>& files);
 
  private:
   struct Found {

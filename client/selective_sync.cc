@@ -20,10 +20,28 @@ bool SelectiveSync::IsKnownBelow(InodeId file, InodeId top) const {
   return std::ranges::count(mount_.session.names().Ancestry(file), top) > 0;
 }
 
+// A file whose place is unknown counts for every directory.
+bool SelectiveSync::MayBeBelow(InodeId file, InodeId top, const std::vector<InodeId>& moved) const {
+  return mount_.session.names().Ancestry(file).back() != kRootInode || IsKnownBelow(file, top) ||
+         std::ranges::binary_search(moved, file);
+}
+
+Status SelectiveSync::SyncAllFor(const Identity& who, InodeId top, Duration timeout) {
+  std::vector<InodeId> others = write_back_.ListUnsynced(/*except_user=*/who.uid);
+  std::erase_if(others, [&](InodeId file) { return MayBeBelow(file, top, {}); });
+  const auto moved = MovedFileSearch(files_, mount_.session.names(), who).Run(top, others, {});
+  std::erase_if(others, [&](InodeId file) { return MayBeBelow(file, top, moved); });
+  std::ranges::sort(others);
+  write_back_.SyncSoon(others);
+  return SyncAndMark([&](InodeId file) { return !std::ranges::binary_search(others, file); },
+                     timeout);
+}
+
 Result<LostFiles> SelectiveSync::SyncWritten(const WrittenFiles& files, Duration timeout) {
   const LossLog& losses = mount_.session.losses();
   RETURN_IF_ERROR(SyncAndMark([&](InodeId file) { return losses.IsAmong(files, file); }, timeout));
   for (const InodeId file : files.moved) RETURN_IF_ERROR(SyncWritesOfOtherMounts(file));
+  RETURN_IF_ERROR(power_.AwaitAllMounts());
   LostFiles lost = losses.ListOf(files);
   for (const InodeId file : files.moved) {
     const Entry entry = files_.GetAttributes(file).value_or(Entry());
@@ -42,12 +60,10 @@ Result<LostFiles> SelectiveSync::SyncAtOrBelow(const Identity& who, InodeId top,
   WrittenFiles moved{{}, losses.newest()};
   const std::vector<InodeId> unsynced = write_back_.ListUnsynced();
   moved.inodes = MovedFileSearch(files_, names, who).Run(top, unsynced, losses.ListFiles());
-  // A file whose place is unknown counts for every directory.
-  const FileFilter filter = [&](InodeId file) {
-    return names.Ancestry(file).back() != kRootInode || IsKnownBelow(file, top) ||
-           std::ranges::binary_search(moved.inodes, file);
-  };
-  RETURN_IF_ERROR(SyncAndMark(filter, timeout));
+  if (write_back_.IsSettled(top)) RETURN_IF_ERROR(SyncWritesOfOtherMounts(top));
+  RETURN_IF_ERROR(
+      SyncAndMark([&](InodeId file) { return MayBeBelow(file, top, moved.inodes); }, timeout));
+  RETURN_IF_ERROR(power_.AwaitAllMounts());
   ASSIGN_OR_RETURN(LostFiles incomplete, incomplete_.FindAtOrBelow(who, top));
   LostFiles unmarked = losses.TakeUnmarkedBelow(who.uid, top);
   if (incomplete.count > 0) return incomplete;
@@ -56,9 +72,13 @@ Result<LostFiles> SelectiveSync::SyncAtOrBelow(const Identity& who, InodeId top,
 
 // A file with several links may lie anywhere. Syncing it is usually faster than searching the tree,
 // but it may be another user's and unreachable.
-Status SelectiveSync::SyncClosedBelow(InodeId directory, Duration timeout) {
+Status SelectiveSync::SyncClosedBelow(InodeId directory, const DirectorySyncer& syncer,
+                                      Duration timeout) {
   constexpr Duration kSearchAfter = std::chrono::seconds(1);
   std::vector<UnsyncedFiles::File> files = unsynced_.Below(directory);
+  const auto is_foreign = [&](const UnsyncedFiles::File& file) { return !file.IsOf(syncer.uid); };
+  if (std::ranges::any_of(files, is_foreign) && !syncer.covers_all_users())
+    std::erase_if(files, is_foreign);
   std::vector<InodeId> uncertain;
   for (const UnsyncedFiles::File& file : files) {
     if (!IsKnownBelow(file.writer->id(), directory)) uncertain.push_back(file.writer->id());
@@ -125,7 +145,7 @@ Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file) {
   if (!entry) return unless_refused(entry.error());
   const struct stat& found = entry->attributes;
   const int64_t written = std::max<int64_t>(found.st_mtim.tv_sec, entry->birth_time.seconds);
-  if (std::cmp_less_equal(found.st_size, kMaxInlineBytes) ||
+  if (!S_ISREG(found.st_mode) || std::cmp_less_equal(found.st_size, kMaxInlineBytes) ||
       written < SystemClock().WallNow().seconds - kRecentSeconds)
     return OkStatus();
   auto opened = files_.Open({::geteuid(), ::getegid(), {}}, file, O_RDONLY);

@@ -6,6 +6,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "client/incomplete_files.h"
+#include "client/power_loss_check.h"
 #include "client/write_back.h"
 
 namespace cairn::client {
@@ -14,18 +15,21 @@ namespace cairn::client {
 class SelectiveSync {
  public:
   SelectiveSync(const MountParts& mount, MountedFileSystem& files, UnsyncedFiles& unsynced,
-                WriteBack& write_back, IncompleteFiles& incomplete, const ClusterMapCache& map)
+                WriteBack& write_back, IncompleteFiles& incomplete, const ClusterMapCache& map,
+                PowerLossCheck& power)
       : mount_(mount),
         files_(files),
         unsynced_(unsynced),
         write_back_(write_back),
         incomplete_(incomplete),
-        map_(map) {}
+        map_(map),
+        power_(power) {}
 
   Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout);
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId top, Duration timeout);
   // Syncs the closed files below the directory. It costs no request if there are none.
-  Status SyncClosedBelow(InodeId directory, Duration timeout);
+  Status SyncClosedBelow(InodeId directory, const DirectorySyncer& syncer, Duration timeout);
+  Status SyncAllFor(const Identity& who, InodeId top, Duration timeout);
   Result<LostFiles> CheckReadBack(FileWriter& writer, std::optional<ByteRange> bytes,
                                   uint64_t last_earlier_loss);
   // A worker on another host could not tell that a job has lost writes. So these two sync a file
@@ -40,6 +44,8 @@ class SelectiveSync {
 
  private:
   Status SyncAndMark(const FileFilter& filter, Duration timeout);
+  // `moved` is as MovedFileSearch returns it.
+  bool MayBeBelow(InodeId file, InodeId top, const std::vector<InodeId>& moved) const;
   bool HasEpochChanged(const FileWriter& writer, ByteRange bytes) const;
   Status SyncOne(InodeId file);
   Status SyncWritesOfOtherMounts(InodeId file);
@@ -51,6 +57,7 @@ class SelectiveSync {
   WriteBack& write_back_;
   IncompleteFiles& incomplete_;
   const ClusterMapCache& map_;
+  PowerLossCheck& power_;
 };
 
 }  // namespace cairn::client

@@ -31,6 +31,9 @@ class UnsyncedFiles {
     uint64_t writes = 0;    // The writer had counted so many by then.
     v1::Caller written_by;  // The file is opened as this caller to sync it.
 
+    bool IsOf(uint32_t user) const {
+      return written_by.uid() == user || writer->CommittedAttributes().uid() == user;
+    }
     static File Now(FileWriter& writer) {
       return {writer.Shared(), SystemClock().Now(), writer.WriteCount(), writer.tokens().Writer()};
     }

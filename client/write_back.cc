@@ -112,12 +112,17 @@ void WriteBack::HurryIfFew(const std::vector<FileWriterPtr>& files) {
   for (const FileWriterPtr& file : files) mount_.chunks.scheduler().Hurry(file->id());
 }
 
-std::vector<InodeId> WriteBack::ListUnsynced() const {
+std::vector<InodeId> WriteBack::ListUnsynced(std::optional<uint32_t> except_user) const {
   std::vector<InodeId> inodes;
+  const auto add = [&](const File& file) {
+    if (!except_user || !file.IsOf(*except_user)) inodes.push_back(file.writer->id());
+  };
   for (const FileStatePtr& file : mount_.files.Active()) {
-    if (file->writer().NeedsSync() && !file->writer().IsUnlinked()) inodes.push_back(file->id());
+    // A file that is open only for reading does not know its writer.
+    const bool is_listed_below = except_user && !file->writer().tokens().Cover(O_WRONLY);
+    if (file->writer().NeedsSync() && !is_listed_below) add(File::Now(file->writer()));
   }
-  for (const File& file : unsynced_.All()) inodes.push_back(file.writer->id());
+  for (const File& file : unsynced_.All()) add(file);
   return inodes;
 }
 

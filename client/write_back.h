@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <optional>
 #include <vector>
 
 #include "client/file_operations.h"
@@ -32,7 +33,7 @@ class WriteBack {
   // Like SyncFiles(), but the timeout counts from the last progress.
   Status SyncClosed(const std::vector<File>& files, Duration timeout);
   // A file may be listed twice.
-  std::vector<InodeId> ListUnsynced() const;
+  std::vector<InodeId> ListUnsynced(std::optional<uint32_t> except_user = std::nullopt) const;
   // These two are as in MountedFileSystem.
   bool IsSettled(InodeId inode) const;
   Deadline AwaitBacklog(Duration timeout, const FileFilter& filter = EveryFile);

@@ -40,16 +40,18 @@ void ReleaseDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file
   fuse_reply_err(request, 0);
 }
 
-// SQLite ignores the error of a directory's fsync, so it must not be the only one to get it.
-uint64_t IdentifyProgram(fuse_req_t request) {
-  const fuse_ctx& caller = *fuse_req_ctx(request);
-  const std::optional<ProcessInfo> process = ReadProcessInfo(static_cast<uint32_t>(caller.pid));
-  return std::hash<std::string>()(process ? process->name : "") ^ caller.uid;
-}
-
+// Databases sync their directory, and must not wait or fail for other users' files below it. SQLite
+// ignores the error, so it must not be the only one to get it.
 void SyncDirectory(fuse_req_t request, fuse_ino_t inode, int, fuse_file_info*) {
-  const auto program = [request] { return IdentifyProgram(request); };
-  ReplyStatus(request, FileSystemOf(request).FsyncDirectoryFor(InodeOf(inode), program));
+  const fuse_ctx caller = *fuse_req_ctx(request);
+  const auto name = [&caller] {
+    return ReadProcessInfo(static_cast<uint32_t>(caller.pid)).value_or(ProcessInfo()).name;
+  };
+  const DirectorySyncer syncer{
+      .uid = caller.uid,
+      .covers_all_users = [&] { return caller.uid == 0 || name() == "sync" || name().empty(); },
+      .program = [&] { return std::hash<std::string>()(name()) ^ caller.uid; }};
+  ReplyStatus(request, FileSystemOf(request).FsyncDirectoryFor(InodeOf(inode), syncer));
 }
 
 // Appends one entry to the reply buffer; answers its size, over the room left when it does not fit.
@@ -85,6 +87,8 @@ void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
                          size_t needed = append(request, buffer.data() + used, size - used, item);
                          if (needed > size - used) return false;
                          used += needed;
+                         ScopesOf(request).OnListed(CallingActor(),
+                                                    InodeId(item.attributes.st_ino));
                          return true;
                        });
   if (!status.ok() && used == 0) return ReplyStatus(request, status);

@@ -43,11 +43,20 @@ bool EarlierOutputs::IsOlderThanJob(const Entry& entry) const {
 
 void EarlierOutputs::OnLookedUp(const Entry& entry) {
   const InodeId inode(entry.attributes.st_ino);
-  const bool is_suspect = includes_any_ && entry.attributes.st_uid == uid_ &&
-                          (entry.is_incomplete ? !IsOlderThanJob(entry) : !files_.IsSettled(inode));
+  const bool is_own = entry.attributes.st_uid == uid_;
+  // Another user's worker may have made the last attempt.
+  const bool is_suspect =
+      includes_any_ && (entry.is_incomplete ? (is_own || IsQueued()) && !IsOlderThanJob(entry)
+                                            : is_own && !files_.IsSettled(inode));
   const absl::MutexLock lock(&mu_);
   if (outputs_.contains(inode) || (is_suspect && outputs_.size() < kMaxOutputsFollowed))
     outputs_[inode] = std::max(outputs_[inode], Use::kReliedOn);
+}
+
+void EarlierOutputs::OnListed(InodeId file) {
+  const absl::MutexLock lock(&mu_);
+  if (repeats_work_ && own_.job == last_.job && file != kRootInode && outputs_.contains(file))
+    outputs_[file] = std::max(outputs_[file], Use::kReliedOn);
 }
 
 bool EarlierOutputs::IsQueued() const {
@@ -71,7 +80,7 @@ void EarlierOutputs::OnModified(InodeId file) {
     output->second = Use::kModified;
 }
 
-// A job may skip its work because of a marker file or a listing, without a look at the output.
+// A job may skip its work because of a marker file, without a look at the output.
 std::vector<InodeId> EarlierOutputs::Finish(uint64_t files_written) {
   const absl::MutexLock lock(&mu_);
   const bool has_skipped_work = repeats_work_ && own_.job == last_.job && last_.files_written > 0 &&
@@ -93,6 +102,7 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
   copying.Release();
   LostFiles skipped;
   bool is_derived = false;
+  bool has_read = false;
   for (const auto& [inode, use] : outputs) {
     const Result<Entry> entry = files_.GetAttributes(inode);
     if (!entry && MayRetryUnchanged(entry.error().code())) return Fail(entry.error());
@@ -103,7 +113,8 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
       const absl::MutexLock lock(&mu_);
       outputs_.erase(inode);
     } else if (use != Use::kNone && ++skipped.count <= kMaxSkippedPaths) {
-      const bool is_own = uid_ == 0 || uid_ == entry->attributes.st_uid;
+      has_read |= use == Use::kRead;
+      const bool is_own = use == Use::kRead || uid_ == 0 || uid_ == entry->attributes.st_uid;
       skipped.paths.push_back(is_own ? files_.DescribePath(inode)
                                      : fmt::format("<inode {}>", inode));
     }
@@ -122,8 +133,10 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
   const absl::MutexLock lock(&mu_);
   forgets_count_ |= !is_queued && own_.job == last_.job;
   skipped.error = Status::Error(
-      ErrorCode::kIoError,
-      "an earlier run left incomplete files, and this one has skipped them. {}", kIncompleteAdvice);
+      ErrorCode::kIoError, "{}. {}",
+      has_read ? "the job has read incomplete files, so its outputs may be wrong"
+               : "an earlier run left incomplete files, and this one has skipped them",
+      kIncompleteAdvice);
   return skipped;
 }
 
@@ -135,7 +148,9 @@ std::string EarlierOutputs::Describe(const std::vector<InodeId>& unconfirmed) co
   if (inodes.empty()) return "";
   if (includes_any_ || inodes.size() > kMaxOutputsInHistory) inodes.emplace();
   while (inodes.size() > kMaxOutputsInHistory) inodes.erase(std::prev(inodes.end()));
-  const bool is_own = !unconfirmed.empty() || has_read_lost_bytes_;
+  const bool is_own =
+      !unconfirmed.empty() || has_read_lost_bytes_ ||
+      std::ranges::any_of(outputs_, [](const auto& output) { return output.second == Use::kRead; });
   Attempt attempt = is_own ? own_ : last_;
   if (!is_own && forgets_count_) attempt.files_written = 0;
   std::string text = fmt::format("{} {}", attempt.job, attempt.files_written);

@@ -31,8 +31,9 @@ class EarlierOutputs {
 
   bool empty() const;
   bool Contains(InodeId file) const;
-  // These three are for calls by the job's processes.
+  // These four are for calls by the job's processes.
   void OnLookedUp(const Entry& entry);
+  void OnListed(InodeId file);
   void OnOpenedIncomplete(InodeId file);
   // A log or a database stays marked, but the job that goes on writing it has not skipped it.
   void OnModified(InodeId file);

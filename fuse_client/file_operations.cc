@@ -23,11 +23,13 @@ MountContext& ContextOfFile(fuse_req_t request) {
 
 void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_info* file) {
   const bool is_writable = (file->flags & O_ACCMODE) != O_RDONLY;
-  file->fh =
-      HandlesOf(request).Add(std::make_shared<Handle>(Handle{std::move(opened.file), is_writable}));
+  file->fh = HandlesOf(request).Add(std::make_shared<Handle>(
+      Handle{std::move(opened.file), is_writable, ScopesOf(request).Now()}));
   file->keep_cache = opened.entry.keep_cache ? 1 : 0;
   const fuse_ino_t inode = opened.entry.attributes.st_ino;
   if (is_writable) NoteWritten(request, inode, /*changes_bytes=*/false);
+  if (is_writable && opened.entry.attributes.st_size == 0)
+    ScopesOf(request).OnOpenedEmpty(InodeOf(inode));
   if ((file->flags & O_ACCMODE) != O_RDWR) return;
   ScopesOf(request).OnOpenedMappable(file->fh, CallingActor(), InodeOf(inode));
 }
@@ -83,7 +85,7 @@ void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
       files.Open(CallerOf(request), InodeOf(inode), file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
   if ((file->flags & O_ACCMODE) == O_RDONLY)
-    ScopesOf(request).OnRead(CallingActor(), InodeOf(inode), {opened->file, 0, 0});
+    ScopesOf(request).OnOpenedInput(CallingActor(), *opened);
   BeforeOpenReply(request, InodeOf(inode));
   MountContext& mount = ContextOfFile(request);
   PutHandle(request, *opened, file);
@@ -132,6 +134,8 @@ void Flush(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
   const OpenFilePtr open = FileOf(file);
   const bool is_writable = HandleOf(file)->is_writable;
+  if (!is_writable)
+    ScopesOf(request).OnClosedInput(CallingActor(), InodeOf(inode), HandleOf(file)->opened);
   const Status flushed = files.Flush(open);
   files.locks().ReleaseOwner(open, file->lock_owner);
   DeletionsOf(request).OnClosed(KernelLink::CallingThread(), InodeOf(inode), is_writable);

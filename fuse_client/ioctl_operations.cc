@@ -37,7 +37,9 @@ SyncResult SyncMount(fuse_req_t request, InodeId inode, std::string_view attribu
     const Result<LostFiles> lost = context.files.SyncAtOrBelow(CallerOf(request), inode, timeout);
     return {internal::StatusOf(lost), lost.value_or(LostFiles())};
   }
-  const Status synced = context.files.SyncAll(context.files.AwaitBacklog(timeout));
+  const Status synced = IsFromRootOrOwner()
+                            ? context.files.SyncAll(context.files.AwaitBacklog(timeout))
+                            : context.files.SyncAllFor(CallerOf(request), inode, timeout);
   if (!synced.ok() && context.end != nullptr) context.end->OnSyncFailed();
   if (!synced.ok()) return {synced, {}};
   if (fuse_req_interrupted(request) != 0) return {{ErrorCode::kCancelled, "interrupted"}, {}};

@@ -8,6 +8,7 @@ namespace cairn::fuse {
 struct Handle {
   OpenFilePtr file;
   bool is_writable = false;
+  WriteScopes::Moment opened{};
 };
 
 // For whoever lets go of it.

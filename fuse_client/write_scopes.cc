@@ -79,7 +79,7 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
   const absl::MutexLock lock(&mu_);
   const auto begun = scopes_.find(handle);
   if (begun == scopes_.end()) return;
-  for (const InodeId file : mapped) begun->second.files[file] = ++writes_;
+  for (const InodeId file : mapped) begun->second.files[file].last_write = ++writes_;
 }
 
 // An orphan has lost the leader of its process group as an ancestor, or is a new child of
@@ -110,7 +110,10 @@ void WriteScopes::OnWritten(Actor writer, InodeId file, bool changes_bytes) {
     const absl::MutexLock lock(&mu_);
     for (auto& [handle, scope] : scopes_) {
       if (!scope.Includes(*lineage, writer.uid)) continue;
-      if (scope.files.insert_or_assign(file, ++writes_).second) ++scope.files_written;
+      const auto [output, is_first] = scope.files.try_emplace(file);
+      if (is_first) ++scope.files_written;
+      output->second.last_write = ++writes_;
+      output->second.has_new_bytes |= changes_bytes;
       if (changes_bytes && has_retries_) scope.earlier->OnModified(file);
       if (scope.files.size() < scope.prune_at) continue;
       scope.prune_at = SIZE_MAX;
@@ -122,7 +125,7 @@ void WriteScopes::OnWritten(Actor writer, InodeId file, bool changes_bytes) {
 
 // A service may hold its lock for months.
 void WriteScopes::ForgetSettled(uint64_t handle) {
-  std::vector<std::pair<InodeId, uint64_t>> settled;
+  std::vector<std::pair<InodeId, Output>> settled;
   {
     const absl::MutexLock lock(&mu_);
     const auto scope = scopes_.find(handle);
@@ -134,9 +137,9 @@ void WriteScopes::ForgetSettled(uint64_t handle) {
   const auto scope = scopes_.find(handle);
   if (scope == scopes_.end()) return;
   auto& files = scope->second.files;
-  for (const auto& [inode, last_write] : settled) {
+  for (const auto& [inode, output] : settled) {
     const auto file = files.find(inode);
-    if (file == files.end() || file->second != last_write) continue;
+    if (file == files.end() || file->second.last_write != output.last_write) continue;
     files.erase(file);
   }
   scope->second.prune_at = std::max(kMinFilesToPrune, 2 * files.size());
@@ -169,51 +172,13 @@ void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_u
   if (!is_tree) OnWritten(mover, inode, /*changes_bytes=*/false);
 }
 
-void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
-  if (!has_retries_ || !S_ISREG(entry.attributes.st_mode)) return;
-  const std::shared_ptr<const Lineage> lineage = lineages_.Find(caller.thread);
-  std::vector<std::shared_ptr<EarlierOutputs>> retries;
-  {
-    const absl::MutexLock lock(&mu_);
-    for (const auto& [handle, scope] : scopes_) {
-      if (scope.Includes(*lineage, caller.uid) && !scope.earlier->empty())
-        retries.push_back(scope.earlier);
-    }
-  }
-  for (const auto& retry : retries) retry->OnLookedUp(entry);
-}
-
-void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
-                         bool is_copy) {
+void WriteScopes::OnOpenedEmpty(InodeId file) {
   if (!has_scopes_) return;
-  const auto has_file = [file](const auto& scope) {
-    return scope.second.files.contains(file) || scope.second.earlier->Contains(file);
-  };
-  {
-    const absl::MutexLock lock(&mu_);
-    if (std::none_of(scopes_.begin(), scopes_.end(), has_file)) return;
+  const absl::MutexLock lock(&mu_);
+  for (auto& [handle, scope] : scopes_) {
+    if (const auto output = scope.files.find(file); output != scope.files.end())
+      output->second.was_empty = true;
   }
-  const std::shared_ptr<const Lineage> lineage = lineages_.Find(reader.thread);
-  std::vector<std::pair<uint64_t, uint64_t>> readers;
-  std::vector<std::shared_ptr<EarlierOutputs>> retries;
-  {
-    const absl::MutexLock lock(&mu_);
-    for (const auto& each : scopes_) {
-      const auto& [handle, scope] = each;
-      if (scope.is_synced || !has_file(each) || !scope.Includes(*lineage, reader.uid)) continue;
-      readers.emplace_back(handle, scope.start.last_earlier_loss);
-      if (range.length == 0 && scope.earlier->Contains(file)) retries.push_back(scope.earlier);
-    }
-  }
-  for (const auto& [handle, last_earlier_loss] : readers) {
-    const Result<LostFiles> lost = files_.CheckReadBack(range, is_copy, last_earlier_loss);
-    if (lost ? lost->count == 0 : lost.error().code() == ErrorCode::kCancelled) continue;
-    const absl::MutexLock lock(&mu_);
-    if (const auto scope = scopes_.find(handle); scope != scopes_.end())
-      scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
-  }
-  if (retries.empty() || !files_.GetAttributes(file).value_or(Entry()).is_incomplete) return;
-  for (const auto& retry : retries) retry->OnOpenedIncomplete(file);
 }
 
 void WriteScopes::OnOpenedMappable(uint64_t handle, Actor opener, InodeId file) {
@@ -259,7 +224,7 @@ WrittenFiles WriteScopes::Scope::Collect() const {
   written.inodes.assign(trees.begin(), trees.end());
   written.moved.assign(moved_files.begin(), moved_files.end());
   written.has_trees = !written.inodes.empty();
-  for (const auto& [inode, last_write] : files) written.inodes.push_back(inode);
+  for (const auto& [inode, output] : files) written.inodes.push_back(inode);
   std::ranges::sort(written.inodes);
   return written;
 }
@@ -286,8 +251,14 @@ std::optional<WriteScopes::Outcome> WriteScopes::Sync(uint64_t handle, Duration 
   if (of_read.count > 0) earlier->OnLostBytesRead();
   const bool is_confirmed = lost && lost->count == 0;
   if (is_confirmed) lost = of_read.count > 0 ? of_read : earlier->FindSkipped();
-  const std::string history =
-      earlier->Describe(is_confirmed ? std::vector<InodeId>() : files_.ListUnconfirmed(*written));
+  std::vector<InodeId> suspects =
+      lost && lost->count > 0 ? FindDerived(handle) : std::vector<InodeId>();
+  if (const Status marked = suspects.empty() ? OkStatus() : files_.MarkIncomplete(suspects);
+      !marked.ok())
+    lost = Fail(marked);
+  if (!is_confirmed)
+    std::ranges::copy(files_.ListUnconfirmed(*written), std::back_inserter(suspects));
+  const std::string history = earlier->Describe(suspects);
   const absl::MutexLock lock(&mu_);
   if (const auto synced = scopes_.find(handle); synced != scopes_.end()) {
     synced->second.is_synced = lost.has_value();

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,6 +28,10 @@ class WriteScopes {
     uint32_t thread = 0;  // 0 outside the mount's PID namespace.
     uint32_t uid = 0;
   };
+  struct Moment {
+    uint64_t writes = 0;
+    uint64_t checked_power_losses = 0;
+  };
   struct Outcome {
     Result<LostFiles> lost;
     std::string history;  // For the next attempt.
@@ -44,14 +49,21 @@ class WriteScopes {
 
   // To be called after the write, and before its reply. An open or a link changes no bytes.
   void OnWritten(Actor writer, InodeId file, bool changes_bytes = true);
+  void OnOpenedEmpty(InodeId file);
   void OnLookedUp(Actor caller, const Entry& entry);
+  void OnListed(Actor caller, InodeId file);
   // What a job moves or links is its output too. `look_up` is called only for a job's process.
   void OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_up);
   // A job that reads its own lost bytes fails in the end, also if it removes the file. The read
   // succeeds, or `sort a | uniq >b; mv b a` would destroy the older contents too.
-  // To be called after a read or copy, and with an empty range after an open for reading.
+  // To be called after a read or copy.
   void OnRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
               bool is_copy = false);
+  // So does one that reads an incomplete file. These are for read-only descriptors. After a power
+  // loss the close waits for the marks, because the job may remove the file next.
+  void OnOpenedInput(Actor reader, const MountedFileSystem::Opened& opened);
+  void OnClosedInput(Actor reader, InodeId file, Moment opened);
+  Moment Now() { return {writes_, files_.CountCheckedPowerLosses()}; }
   // Mapped pages name no process, so they count for all that may have the mapping.
   void OnOpenedMappable(uint64_t handle, Actor opener, InodeId file);
   void OnPageWritten(InodeId file);
@@ -60,16 +72,23 @@ class WriteScopes {
  private:
   static constexpr size_t kMinFilesToPrune = 4096;
 
+  struct Output {
+    uint64_t last_write = 0;
+    bool has_new_bytes = false;
+    bool was_empty = false;  // The job has written all of it.
+  };
   struct Scope {
     uint32_t process = 0;
     uint32_t group = 0;
     uint32_t uid = 0;
-    WrittenFiles start;                              // Has no inodes.
-    absl::flat_hash_map<InodeId, uint64_t> files{};  // With the number of the last write.
+    WrittenFiles start;  // Has no inodes.
+    absl::flat_hash_map<InodeId, Output> files{};
     size_t prune_at = kMinFilesToPrune;
     std::deque<InodeId> trees{};        // The last that were moved.
     std::deque<InodeId> moved_files{};  // As in WrittenFiles.
     LostFiles of_read{};
+    std::map<InodeId, std::string> incomplete_inputs{};  // With their paths.
+    uint64_t last_good_write = UINT64_MAX;               // Later ones may depend on lost bytes.
     JobDescription job{};
     bool is_synced = false;
     uint64_t files_written = 0;
@@ -93,18 +112,24 @@ class WriteScopes {
   void Remember(const Scope& scope, const std::string& history) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::string CompleteHistory(uint32_t uid, const JobDescription& job) ABSL_LOCKS_EXCLUDED(mu_);
   void ForgetSettled(uint64_t handle);
+  std::vector<uint64_t> FindScopesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
+  std::vector<std::shared_ptr<EarlierOutputs>> FindRetriesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
+  void OnIncompleteInput(Actor reader, InodeId file, Moment opened);
+  // Returns the new files that may have been computed from lost bytes, if nothing else would keep a
+  // later run from relying on them.
+  std::vector<InodeId> FindDerived(uint64_t handle) ABSL_LOCKS_EXCLUDED(mu_);
 
   MountedFileSystem& files_;
   ProcessLineages lineages_;
   std::atomic<bool> has_scopes_{false};
   std::atomic<bool> has_retries_{false};
+  std::atomic<uint64_t> writes_{0};
 
   absl::Mutex mu_;  // Not held while /proc or the file system is called.
   absl::flat_hash_map<uint64_t, Scope> scopes_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<uint64_t, Mappable> mappable_ ABSL_GUARDED_BY(mu_);
   // By user and job. A worker may be killed, or unable to store the history.
   absl::flat_hash_map<std::pair<uint32_t, uint64_t>, std::string> histories_ ABSL_GUARDED_BY(mu_);
-  uint64_t writes_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace cairn::fuse

@@ -106,6 +106,13 @@ PgId ClusterMapCache::GetGroup(const v1::Layout& layout, uint32_t index) const {
   return pool == pools_.end() ? PgId() : GroupOf(layout, pool->second, index).value_or(PgId());
 }
 
+Epoch ClusterMapCache::GetPowerLoss(const v1::Layout& layout, uint32_t index) const {
+  const PgId id = GetGroup(layout, index);
+  absl::MutexLock lock(&mu_);
+  const auto group = groups_.find(id.value);
+  return group == groups_.end() ? Epoch() : group->second.power_lost;
+}
+
 // A map lists all pools, including those that were never used and so have no groups yet.
 bool ClusterMapCache::Knows(const v1::Layout& layout) const {
   auto pool = pools_.find(layout.pool());
@@ -176,6 +183,8 @@ void ClusterMapCache::ApplyGroups(const v1::ClusterMap& map) {
     if (Epoch(row.epoch()) < known.epoch) continue;
     known.epoch = Epoch(row.epoch());
     known.lost = row.lost();
+    power_losses_ += row.power_lost_epoch() - known.power_lost.value;
+    known.power_lost = Epoch(row.power_lost_epoch());
     known.active.clear();
     for (const v1::Member& member : row.members()) {
       if (member.state() == v1::MEMBER_ACTIVE) known.active.push_back(member.server());

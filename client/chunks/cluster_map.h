@@ -56,6 +56,9 @@ class ClusterMapCache {
   bool ClaimRefresh();
   // Returns the chunk's group even if it has no route, or 0 if the map lacks the file's pool.
   PgId GetGroup(const v1::Layout& layout, uint32_t index) const;
+  // Returns the epoch before which the chunk's group has last lost power, or 0.
+  Epoch GetPowerLoss(const v1::Layout& layout, uint32_t index) const;
+  uint64_t power_losses() const { return power_losses_; }  // As in ListenResponse.
   // Works like Get, but fetches the map first if the pool is unknown.
   Result<Route> Locate(const v1::Layout& layout, uint32_t index, Deadline deadline);
   // Ensures that the map is not older than `moment` and has the layout's groups, which are created
@@ -76,6 +79,7 @@ class ClusterMapCache {
   // A large cluster has hundreds of thousands of these.
   struct Group {
     Epoch epoch;
+    Epoch power_lost;
     bool lost = false;
     absl::InlinedVector<uint32_t, 4> active;  // The primary is first.
   };
@@ -96,6 +100,7 @@ class ClusterMapCache {
   const bool allow_unix_;
   std::function<void(const Address&)> on_address_replaced_;
   std::atomic<bool> is_single_host_{false};
+  std::atomic<uint64_t> power_losses_{0};
   mutable absl::Mutex mu_;
   std::string rack_ ABSL_GUARDED_BY(mu_);
   uint32_t cluster_version_ ABSL_GUARDED_BY(mu_) = 0;

@@ -102,6 +102,7 @@ void EventListener::Send(Sent sent, Duration wait) {
       static_cast<uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(wait).count()));
   for (const v1::RecallAnswer& answer : sent.answers) *request.add_answers() = answer;
   AddEvicted(request);
+  if (handlers_.before_request) handlers_.before_request(request);
   sent.at = SystemClock().Now();
   sent.at_by_silence_clock = session_->SilenceClockNow();
   channels_->Get(leader_->LeaderAddress())
@@ -180,6 +181,7 @@ void EventListener::DispatchEvents(const v1::ListenResponse& response) {
     }
     handlers_.allowances_recalled(has_charges);
   }
+  if (handlers_.replied) handlers_.replied(response);
   if (response.locks().empty() || !handlers_.locks_decided) return;
   handlers_.locks_decided({response.locks().begin(), response.locks().end()});
 }

@@ -31,6 +31,9 @@ class EventListener {
     std::function<bool(InodeId)> is_in_use = nullptr;
     // Allowances are to be returned, and with `has_charges` writes to be committed. It may be null.
     std::function<void(bool has_charges)> allowances_recalled = nullptr;
+    // These two get every request and reply. They may be null.
+    std::function<void(v1::ListenRequest&)> before_request = nullptr;
+    std::function<void(const v1::ListenResponse&)> replied = nullptr;
   };
 
   // The listener needs its own `channels`: on a shared connection its waiting request would keep

@@ -25,12 +25,13 @@ Status ChangesWereLost() {
 }  // namespace
 
 void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error,
-                          std::optional<v1::LossMark> mark) {
+                          std::optional<v1::LossMark> mark, std::vector<uint32_t> users) {
   const std::string path = names_->PathOf(file);
   bool due = false;
   {
     absl::MutexLock lock(&mu_);
     const bool is_new = Add(file, error, /*told=*/false);
+    if (numbers_.contains(file)) losses_.at(newest_).users = std::move(users);
     if (mark && pending_marks_.size() < capacity_)
       pending_marks_[file] = {file, newest_, *std::move(mark)};
     if (!is_new) return;
@@ -130,11 +131,14 @@ uint64_t LossLog::Advance(const Listener& listener) {
   return std::exchange(heard_[listener], newest_);
 }
 
-Status LossLog::TakeUntoldBelow(InodeId directory, uint64_t program) {
+Status LossLog::TakeUntoldBelow(InodeId directory, uint64_t program,
+                                std::optional<uint32_t> only_user) {
   absl::MutexLock lock(&mu_);
   const uint64_t heard = Advance({kDirectorySync | program, directory});
   for (auto it = losses_.upper_bound(heard); it != losses_.end(); ++it) {
     const Loss& loss = it->second;
+    if (only_user && !loss.users.empty() && std::ranges::count(loss.users, *only_user) == 0)
+      continue;
     if (untold_.contains(loss.ancestry.front()) && IsBelow(loss, directory)) return loss.error;
   }
   return OkStatus();

@@ -42,8 +42,10 @@ class LossLog {
   };
 
   // Bytes of the file are lost. With `mark`, it is to be marked as incomplete (decision 0062).
+  // `users` are its owner and writer, if known.
   void RecordWrite(InodeId file, LossCause cause, const Status& error,
-                   std::optional<v1::LossMark> mark = std::nullopt);
+                   std::optional<v1::LossMark> mark = std::nullopt,
+                   std::vector<uint32_t> users = {});
   std::vector<PendingMark> ListPendingMarks() const;
   void OnMarkAnswered(const PendingMark& pending, bool is_stored);
   // Queued changes of these inodes are lost. The caller logs their paths and fails their fsyncs.
@@ -57,7 +59,8 @@ class LossLog {
   Status UntoldErrorOf(InodeId file) const;
   bool HasUntold() const;
   // Returns such an error for the files below the directory, once for each directory and program.
-  Status TakeUntoldBelow(InodeId directory, uint64_t program = 0);
+  Status TakeUntoldBelow(InodeId directory, uint64_t program = 0,
+                         std::optional<uint32_t> only_user = std::nullopt);
   // Returns all losses at or below the inode, once for each user and inode.
   LostFiles TakeBelow(uint32_t uid, InodeId inode);
   // Returns the same, and leaves it for the next call.
@@ -83,6 +86,7 @@ class LossLog {
     std::string path;
     Status error;
     bool is_marked = false;
+    std::vector<uint32_t> users{};
   };
   using Listener = std::pair<uint64_t, InodeId>;
 

@@ -77,7 +77,8 @@ void FileWriter::LogLoss(LossCause cause, const Status& error) {
   mark.set_token(tokens().For(TokenUse::kWrite));
   if (cause == v1::MountLoss::CAUSE_SESSION_LOST || contents_.committed_chunks().empty())
     *mark.mutable_modify_time() = contents_.attributes().modify_time();
-  losses().RecordWrite(id(), cause, error, mark);
+  losses().RecordWrite(id(), cause, error, mark,
+                       {contents_.attributes().uid(), tokens().Writer().uid()});
 }
 
 void FileWriter::OnBufferDropped(LossCause cause, const Status& error) {

@@ -31,6 +31,10 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
   Result<Space> CurrentSpace() const override;
   bool NearFull() const override { return CurrentRoom().is_near_full; }
   void NoteReadTimes(const v1::ActivityReport& report) override { registry_.NoteReadTimes(report); }
+  uint64_t CountPowerLosses() const override {
+    const auto map = maps_.Get();
+    return map ? (*map)->power_losses : 0;
+  }
 
  private:
   struct Room {

@@ -124,6 +124,8 @@ MapResult WithChanges(const MapSnapshot& before, const RowChanges& rows) {
 void MapSnapshot::PutGroup(v1::PlacementGroup group) {
   const PgId id(group.id());
   IndexGroup(id, &group, *this);
+  const v1::PlacementGroup* before = FindGroup(id);
+  power_losses += group.power_lost_epoch() - (before == nullptr ? 0 : before->power_lost_epoch());
   groups.SetVersion(id, group.changed_at());
   groups.Put(id, std::move(group));
 }

@@ -38,6 +38,7 @@ struct MapSnapshot {
   std::string newer_disk;  // names a disk that shows this metadata to be outdated
   v1::Settings settings;
   uint32_t cluster_version = kFirstClusterVersion;
+  uint64_t power_losses = 0;  // As in ListenResponse.
 
   // These keep versions and `groups_by_disk` right. REQUIRES: `version` includes the change.
   void PutGroup(v1::PlacementGroup group);

@@ -43,6 +43,8 @@ class PlacementGroups {
   // Adds the versions and the disk latencies, from memory.
   virtual void DescribeServers(bool /*with_addresses*/,
                                v1::ExplainWaitsResponse& /*response*/) const {}
+  // As in ListenResponse.
+  virtual uint64_t CountPowerLosses() const { return 0; }
   // Returns a page of the map, from memory.
   virtual Result<v1::ClusterMap> FetchMap(const v1::FetchMapRequest& request) const = 0;
   // Says which layout the inode has, and which groups hold its chunks.

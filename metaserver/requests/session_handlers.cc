@@ -157,6 +157,8 @@ void FinishListen(const HandlerParts& parts, const ListenCall& call, v1::ListenR
   if (!call.principal().is_local_user() && news.cluster_version() >= kSmallFilesClusterVersion) {
     news.set_may_open_under_lease(parts.leases.AllowOpens(session));
   }
+  news.set_power_losses(parts.groups.CountPowerLosses());
+  news.set_awaits_power_loss_checks(parts.sessions.AwaitsPowerLossChecks(news.power_losses()));
   call.Reply(news);
 }
 
@@ -177,6 +179,8 @@ void HandleListen(const HandlerParts& parts, const ListenCall& call) {
   }
   parts.leases.GiveBack(session,
                         std::vector<InodeId>(request.evicted().begin(), request.evicted().end()));
+  parts.sessions.NotePowerLossCheck(
+      session, request.has_checked_power_losses() ? request.checked_power_losses() : UINT64_MAX);
   const Duration patience =
       std::min<Duration>(std::chrono::milliseconds(request.wait_ms()), kLongestListen);
   auto reply = [&parts, call, term = parts.state.ServingTerm()](v1::ListenResponse news) {

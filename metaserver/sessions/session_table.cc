@@ -33,6 +33,7 @@ Status SessionTable::Restore(const ReadView& view) {
   const BootTime now = clock_.Now();
   last_look_ = now;  // The process may be paused before its first look.
   restored_ = now;
+  power_losses_ = 0;
   Status parsed;
   RETURN_IF_ERROR(view.Scan(schema::kSessionPrefix, schema::kSessionPrefix,
                             [&](std::string_view key, std::string_view value) {
@@ -44,6 +45,7 @@ Status SessionTable::Restore(const ReadView& view) {
                               Entry& entry = sessions_[session];
                               entry.last_heard = now;
                               if (row.has_user()) entry.user = row.user();
+                              if (row.leases()) entry.checked_power_losses = 0;
                               unreclaimed_.insert(session);
                               return true;
                             }));
@@ -100,6 +102,26 @@ bool SessionTable::IsReclaimedFile(SessionId session, InodeId inode) const {
   absl::MutexLock lock(&mu_);
   const auto entry = sessions_.find(session);
   return entry != sessions_.end() && entry->second.reclaimed_files.contains(inode);
+}
+
+void SessionTable::NotePowerLossCheck(SessionId session, uint64_t checked) {
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry != sessions_.end()) entry->second.checked_power_losses = checked;
+}
+
+bool SessionTable::AwaitsPowerLossChecks(uint64_t power_losses) {
+  constexpr Duration kLongestCheck = std::chrono::seconds(25);
+  constexpr Duration kLongestSilence = std::chrono::seconds(10);
+  absl::MutexLock lock(&mu_);
+  const BootTime now = clock_.Now();
+  if (std::exchange(power_losses_, power_losses) != power_losses) checks_due_ = now + kLongestCheck;
+  return now < checks_due_ && std::any_of(
+                                  sessions_.begin(), sessions_.end(),
+                                  [&](const auto& each) {
+                                    return each.second.checked_power_losses < power_losses &&
+                                           now - each.second.last_heard < kLongestSilence;
+                                  });
 }
 
 void SessionTable::NoteKnownRules(SessionId session, uint32_t rules) {

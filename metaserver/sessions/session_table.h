@@ -109,6 +109,11 @@ class SessionTable {
   // It could not be closed; it is told again at once.
   void KeepAfterAll(SessionId session);
 
+  // The values are as in ListenRequest and ListenResponse. A mount that is silent, or takes too
+  // long, is not awaited.
+  void NotePowerLossCheck(SessionId session, uint64_t checked);
+  bool AwaitsPowerLossChecks(uint64_t power_losses);
+
   // Keeps a mount's latest report, cut to a bounded size.
   void NoteActivity(SessionId session, v1::ActivityReport report);
   // A busy mount reports every second, so of an older report only the totals are returned.
@@ -144,6 +149,7 @@ class SessionTable {
     absl::flat_hash_set<InodeId> reclaimed_files;
     uint32_t known_rules = 0;
     uint64_t uninvited_bytes = 0;
+    uint64_t checked_power_losses = UINT64_MAX;
     std::vector<std::string> troubles;
     std::string mounted_path{};
     std::shared_ptr<const v1::ActivityReport> activity;  // It is copied outside the lock.
@@ -169,6 +175,8 @@ class SessionTable {
   uint64_t opens_ ABSL_GUARDED_BY(mu_) = 0;
   std::optional<BootTime> last_look_ ABSL_GUARDED_BY(mu_);
   BootTime restored_ ABSL_GUARDED_BY(mu_);
+  uint64_t power_losses_ ABSL_GUARDED_BY(mu_) = 0;
+  BootTime checks_due_ ABSL_GUARDED_BY(mu_){};
   absl::flat_hash_map<SessionId, Entry> sessions_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, std::vector<SessionId>> openers_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<SessionId> unreclaimed_ ABSL_GUARDED_BY(mu_);

@@ -58,7 +58,7 @@ cairn_decoders(user_decoders
   client/metadata/call_requests.cc client/metadata/conversions.cc
   fuse_client/call_operations.cc fuse_client/deletion_tracker.cc fuse_client/descriptor_calls.cc
   fuse_client/ioctl_operations.cc fuse_client/mount_options.cc fuse_client/write_scopes.cc
-  fuse_client/earlier_outputs.cc fuse_client/process_lineages.cc
+  fuse_client/earlier_outputs.cc fuse_client/process_lineages.cc fuse_client/write_scopes_reads.cc
   metaserver/metaserver_config.cc
   metaserver/transactions/request_check.cc namespace/names.cc)
 

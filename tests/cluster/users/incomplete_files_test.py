@@ -17,6 +17,8 @@ RETRIES = {"rewrites": (f"{WRITE}; {WRITE.replace('>out', '>>log')}", ()),
            "verifies": (f"cksum out >/dev/null; {WRITE}", ()),
            "skips": (f"[ -s out ] || {WRITE}; touch out; : <>out", ALL),
            "packs": (f"[ -e out.gz ] || if [ -e out ]; then gzip out; else {WRITE}; fi", ALL),
+           "lists": (f": >a >b >c; [ $(echo ou?) = out ] || {WRITE}",
+                     ("lock", "queue", "py_queue")),
            "marks": (f"[ -e done ] || {{ {WRITE}; : >done; }}", ("lock", "queue", "py_queue"))}
 
 

@@ -108,6 +108,7 @@ def unreachable_files_hold_up_only_what_depends_on_them():
         script_as(c, ADA, "cp -al scratch linked", point)
         c.kill("chunk", 3)
         script_as(c, BEN, f"mkdir own; cd own; {WRITE}; sync .", point)
+        script_as(c, BEN, "timeout 8 sqlite3 db 'CREATE TABLE t(n)'; cairn sync own", point)
         assert "not all writes" in refusal_of(c, ADA, "cairn txn --rename scratch done", point)
         for user in (ADA, BEN):
             for name, runner in RUNNERS.items():

@@ -1,0 +1,122 @@
+// The part of WriteScopes that follows what a job looks at and reads (decision 0062).
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "fuse_client/write_scopes.h"
+
+namespace cairn::fuse {
+
+std::vector<uint64_t> WriteScopes::FindScopesOf(Actor actor) {
+  const std::shared_ptr<const Lineage> lineage = lineages_.Find(actor.thread);
+  std::vector<uint64_t> handles;
+  const absl::MutexLock lock(&mu_);
+  for (const auto& [handle, scope] : scopes_) {
+    if (!scope.is_synced && scope.Includes(*lineage, actor.uid)) handles.push_back(handle);
+  }
+  return handles;
+}
+
+std::vector<std::shared_ptr<EarlierOutputs>> WriteScopes::FindRetriesOf(Actor actor) {
+  if (!has_retries_) return {};
+  const std::shared_ptr<const Lineage> lineage = lineages_.Find(actor.thread);
+  std::vector<std::shared_ptr<EarlierOutputs>> retries;
+  const absl::MutexLock lock(&mu_);
+  for (const auto& [handle, scope] : scopes_) {
+    if (scope.Includes(*lineage, actor.uid) && !scope.earlier->empty())
+      retries.push_back(scope.earlier);
+  }
+  return retries;
+}
+
+void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
+  if (!S_ISREG(entry.attributes.st_mode)) return;
+  for (const auto& retry : FindRetriesOf(caller)) retry->OnLookedUp(entry);
+}
+
+void WriteScopes::OnListed(Actor caller, InodeId file) {
+  for (const auto& retry : FindRetriesOf(caller)) retry->OnListed(file);
+}
+
+void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
+                         bool is_copy) {
+  if (!has_scopes_) return;
+  std::map<uint64_t, uint64_t> last_earlier_losses;  // Of the scopes that have the file.
+  {
+    const absl::MutexLock lock(&mu_);
+    for (const auto& [handle, scope] : scopes_) {
+      if (scope.files.contains(file) || scope.earlier->Contains(file))
+        last_earlier_losses[handle] = scope.start.last_earlier_loss;
+    }
+  }
+  if (last_earlier_losses.empty()) return;
+  for (const uint64_t handle : FindScopesOf(reader)) {
+    if (!last_earlier_losses.contains(handle)) continue;
+    const Result<LostFiles> lost =
+        files_.CheckReadBack(range, is_copy, last_earlier_losses[handle]);
+    if (lost ? lost->count == 0 : lost.error().code() == ErrorCode::kCancelled) continue;
+    const absl::MutexLock lock(&mu_);
+    const auto scope = scopes_.find(handle);
+    if (scope == scopes_.end()) continue;
+    scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
+    scope->second.last_good_write = std::min<uint64_t>(scope->second.last_good_write, writes_);
+  }
+}
+
+void WriteScopes::OnOpenedInput(Actor reader, const MountedFileSystem::Opened& opened) {
+  if (!has_scopes_) return;
+  const InodeId file(opened.entry.attributes.st_ino);
+  OnRead(reader, file, {opened.file, 0, 0});
+  if (opened.entry.is_incomplete) OnIncompleteInput(reader, file, Now());
+}
+
+void WriteScopes::OnClosedInput(Actor reader, InodeId file, Moment opened) {
+  if (!has_scopes_ || !files_.HasLostPowerSince(opened.checked_power_losses)) return;
+  if (FindScopesOf(reader).empty()) return;
+  // Without an answer, the end of the job decides.
+  const Status checked = files_.AwaitPowerLossChecks();
+  const Result<Entry> entry = checked.ok() ? files_.GetAttributes(file) : Fail(checked);
+  if (!entry || entry->is_incomplete) OnIncompleteInput(reader, file, opened);
+}
+
+// A log or a database stays marked, and is no input of a job that writes it.
+void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened) {
+  constexpr size_t kMaxIncompleteInputs = 4096;
+  const std::vector<uint64_t> handles = FindScopesOf(reader);
+  const std::string path = files_.DescribePath(file);
+  const absl::MutexLock lock(&mu_);
+  for (auto& [handle, scope] : scopes_) {
+    if (std::ranges::count(handles, handle) == 0) continue;
+    if (scope.files.contains(file) && scope.files.at(file).has_new_bytes) continue;
+    if (scope.incomplete_inputs.size() == kMaxIncompleteInputs) continue;
+    scope.incomplete_inputs[file] = path;
+    scope.last_good_write = std::min(scope.last_good_write, opened.writes);
+    scope.earlier->OnOpenedIncomplete(file);
+    has_retries_ = true;
+  }
+}
+
+// An input that remains is in the history itself, so a backup's files get no marks. One that was
+// replaced may have been repaired, as by `rsync --checksum`.
+std::vector<InodeId> WriteScopes::FindDerived(uint64_t handle) {
+  absl::ReleasableMutexLock copying(&mu_);
+  const auto scope = scopes_.find(handle);
+  if (scope == scopes_.end()) return {};
+  std::vector<InodeId> later;
+  for (const auto& [file, output] : scope->second.files) {
+    if (output.was_empty && output.last_write > scope->second.last_good_write)
+      later.push_back(file);
+  }
+  if (scope->second.of_read.count > 0) return later;
+  const std::map<InodeId, std::string> inputs = scope->second.incomplete_inputs;
+  copying.Release();
+  std::set<std::string> paths;
+  for (const InodeId file : later) paths.insert(files_.DescribePath(file));
+  const auto is_consumed = [&](const auto& input) {
+    return files_.GetAttributes(input.first).value_or(Entry()).attributes.st_nlink == 0 &&
+           !paths.contains(input.second);
+  };
+  return std::ranges::any_of(inputs, is_consumed) ? later : std::vector<InodeId>();
+}
+
+}  // namespace cairn::fuse

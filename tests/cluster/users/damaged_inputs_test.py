@@ -1,0 +1,75 @@
+"""A job does not pass off what it computed from lost bytes as complete (decision 0062)."""
+
+import contextlib
+import os
+import signal
+
+from harness import main
+from mounts.accepted_writes_test import extra_mount
+from recovery.power_cut_test import booted_machine
+from users.incomplete_files_test import host_beside_servers
+from users.job_durability_test import WRITE
+from users.shared_host import ADA, BEN, install_for_all, refusal_of, script_as, started_as
+
+SYNC_DIRECTORY = """python3 -c 'import os; os.fsync(os.open(".", 0))'"""
+
+
+def consumers_wait_until_the_uploading_host_has_marked_its_files():
+    scripts = ["cairn lock run lock -- sh -c 'gzip <out >packed && rm -f out'",
+               "cairn lock run lock -- sh -c 'mv out claimed; gzip claimed'",
+               "cairn lock run lock -- mv out done",
+               "cairn txn --rename out done",
+               "cat out >/dev/null; cairn freeze .",
+               "mv out q; cairn queue work q --results . --until-empty -- cat; test -e out",
+               """python3 -c 'import cairn\nwith cairn.durable("."): open("out", "rb").read()'"""]
+    with booted_machine() as machine, extra_mount(machine.cluster, "rw") as (point, uploader), \
+            contextlib.ExitStack() as stack:
+        c = machine.cluster
+        install_for_all(c)
+        c.mount.chmod(0o777)
+        for n in range(len(scripts)):
+            script_as(c, ADA, f"mkdir {n}; cd {n}; cairn queue create q; {WRITE}", point)
+        script_as(c, 0, "cat */out >/dev/null")
+        machine.cut_power([])
+        os.kill(uploader, signal.SIGSTOP)
+        try:
+            machine.boot()
+            jobs = [stack.enter_context(started_as(c, ADA, f"cd {n}; {script}"))
+                    for n, script in enumerate(scripts)]
+            script_as(c, 0, "cat 4/out >/dev/null; sleep 1")  # The uploading host is this late.
+        finally:
+            os.kill(uploader, signal.SIGCONT)
+        errors = [job.communicate(timeout=120)[1] for job in jobs]
+        missed = [(job.args[-1], text) for job, text in zip(jobs, errors) if job.returncode != 1]
+        assert not missed, missed
+        listed = script_as(c, ADA, "cairn sync --list-incomplete .").stdout.split()
+        assert {"./0/packed", "./1/claimed.gz"} <= set(listed), listed
+
+
+def outputs_of_a_lost_intermediate_file_are_incomplete():
+    build = ("cairn lock run lock -- sh -c '[ -e final ] || "
+             f"{{ echo >early; {WRITE}; echo; cat; cat out >final; rm out; }}'")
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, f"mkdir in; cd in; {WRITE}", point)
+        with started_as(c, ADA, build, point) as job:
+            job.stdout.readline()
+            cut_power()
+            assert "lost" in job.communicate(timeout=120)[1]
+        for mount in (c.mount, point):
+            assert "/final" in refusal_of(c, ADA, build, mount)
+        backup = "cairn lock run backup -- tar cf in.tar in"
+        assert "/in/out" in refusal_of(c, BEN, backup)
+        listed = script_as(c, ADA, "cairn sync --list-incomplete .").stdout.split()
+        assert sorted(listed) == ["./final", "./in/out"], listed
+
+        script_as(c, BEN, SYNC_DIRECTORY, point)
+        assert "Input/output" in refusal_of(c, ADA, SYNC_DIRECTORY, point)
+        assert "Input/output" in refusal_of(c, BEN, "sync .", point)
+
+        script_as(c, ADA, f"rm final; {build} </dev/null; cairn sync --accept-incomplete in")
+        script_as(c, BEN, backup)
+
+
+if __name__ == "__main__":
+    main(consumers_wait_until_the_uploading_host_has_marked_its_files,
+         outputs_of_a_lost_intermediate_file_are_incomplete)
