@@ -14,7 +14,7 @@ foreach(name ${names} ${pages})
   string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
   string(APPEND entries "      {\"${name}\", {\"${bytes}\", ${size}}},\n")
 endforeach()
-file(WRITE ${output} "#include \"metaserver/dashboard/assets.h\"
+file(WRITE ${output} "#include \"metaserver/api/dashboard/assets.h\"
 
 std::map<std::string, std::string_view> cairn::DashboardAssets() {
   return {

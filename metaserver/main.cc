@@ -20,7 +20,7 @@
 #include "common/self_restart.h"
 #include "common/server_command_line.h"
 #include "common/service_notifier.h"
-#include "metaserver/backup/directory_export.h"
+#include "metaserver/api/backup/directory_export.h"
 #include "metaserver/metaserver_config.h"
 #include "metaserver/server.h"
 

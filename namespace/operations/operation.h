@@ -9,7 +9,7 @@
 
 namespace cairn {
 
-// How much of the metaserver's disk must be free (see metaserver/disk_reserve.h).
+// How much of the metaserver's disk must be free (see metaserver/runtime/disk_reserve.h).
 enum class RoomNeeded {
   kNone,         // The command frees room, or nobody could free any without it.
   kChangesRows,  // It changes rows that exist.

@@ -34,7 +34,7 @@ Result<v1::Outcome> FinishTrim(const v1::Command& command, MetadataTransaction& 
 
 // The table of the operations that a mount asks for, or runs itself under a delegation (decision
 // 0019). It calls `visit` with the command's row and its request, and returns false if there is no
-// row. The commands that only metaservers run are in metaserver/operations/command_table.cc.
+// row. The commands that only metaservers run are in metaserver/machine/apply/command_table.cc.
 template <typename Visit>
 bool VisitMountOperation(const v1::Command& c, const Visit& visit) {
   using enum RoomNeeded;

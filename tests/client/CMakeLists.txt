@@ -1,7 +1,7 @@
 cairn_library(cairn_fake_cluster
   SOURCES ../support/fake_chunks.cc ../support/fake_cluster.cc ../support/fake_faults.cc
           ../support/fake_metaservers.cc ../support/scripted_metadata.cc
-  DEPS cairn_client cairn_metadata)
+  DEPS cairn_client cairn_meta_api)
 cairn_test_code(cairn_fake_cluster)
 # local_read/local_reads_test.cc needs a chunkserver, so tests/chunkserver/local builds it.
 cairn_test(cairn_client_test
@@ -32,4 +32,4 @@ cairn_test(cairn_client_data_test
   DEPS cairn_fake_cluster)
 cairn_test(cairn_delegation_test
   SOURCES delegation/delegation_policy_test.cc delegation/delegation_state_test.cc metadata/delegation_test.cc
-  DEPS cairn_client cairn_metadata)
+  DEPS cairn_client cairn_meta_api)

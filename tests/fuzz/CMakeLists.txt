@@ -60,7 +60,7 @@ cairn_decoders(user_decoders
   fuse_client/ioctl_operations.cc fuse_client/mount_options.cc fuse_client/write_scopes.cc
   fuse_client/earlier_outputs.cc fuse_client/process_lineages.cc fuse_client/write_scopes_reads.cc
   metaserver/metaserver_config.cc
-  metaserver/transactions/request_check.cc namespace/names.cc)
+  metaserver/machine/transactions/request_check.cc namespace/names.cc)
 
 # A test of so many inputs, the same ones each time, which take a few seconds in all. An input that takes 2 s, or for
 # which more than 48 MiB are allocated at once, is a finding: protobuf takes up to 50 MB for a string whose length is made

@@ -9,7 +9,7 @@
 
 #include "client/metadata/call_requests.h"
 #include "fuse_client/mount_requests.h"
-#include "metaserver/transactions/request_check.h"
+#include "metaserver/machine/transactions/request_check.h"
 #include "namespace/names.h"
 #include "tests/fuse_client/fake_file_system.h"
 #include "tests/fuzz/fake_fuse_bridge.h"

@@ -13,7 +13,7 @@
 #include "cli/coordination/transaction_text.h"
 #include "common/printable.h"
 #include "common/units.h"
-#include "metaserver/transactions/request_check.h"
+#include "metaserver/machine/transactions/request_check.h"
 #include "tests/fuzz/target.h"
 
 namespace cairn {

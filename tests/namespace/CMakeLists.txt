@@ -13,5 +13,5 @@ cairn_test(cairn_namespace_test
           operations/lock_ranges_test.cc
           operations/xattrs_test.cc rows/overlay_test.cc rows/rows_test.cc rows/schema_test.cc rows/state_hash_test.cc
           operations/commands_test.cc rows/change_set_test.cc rows/row_kinds_test.cc
-          rows/transaction_test.cc run_set_test.cc runs_test.cc times_test.cc ../metaserver/operations/namespace.cc
-  DEPS cairn_metadata)
+          rows/transaction_test.cc run_set_test.cc runs_test.cc times_test.cc ../metaserver/machine/apply/namespace.cc
+  DEPS cairn_meta_api)

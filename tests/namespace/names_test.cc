@@ -1,6 +1,6 @@
 #include "namespace/names.h"
 
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
 

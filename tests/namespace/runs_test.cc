@@ -4,7 +4,7 @@
 #include <random>
 #include <set>
 
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 #include "tests/metaserver/seed.h"
 
 namespace cairn::testing {

@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
 

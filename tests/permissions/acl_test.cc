@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "permissions/access.h"
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
 

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 
 #include "permissions/acl.h"
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
 

@@ -92,7 +92,7 @@ def the_calls_are_those_of_the_mount():
                  f'kChangesAttribute[] = "{_mount.CHANGES_ATTRIBUTE}"',
                  f'kSyncAttribute[] = "{_mount.SYNC_ATTRIBUTE}"'):
         assert line in header, line
-    limits = (SOURCE / "metaserver/transactions/request_check.h").read_text()
+    limits = (SOURCE / "metaserver/machine/transactions/request_check.h").read_text()
     assert f"kMostSteps = {_transaction.MOST_STEPS};" in limits
 
 

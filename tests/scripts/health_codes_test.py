@@ -16,11 +16,11 @@ OTHER_MEANINGS = {
     ("cli/repair/scrub_status.cc", "LOST"),  # the title of a column
     ("dashboard/src/api.ts", "FULL"),  # the state of a quota
     ("dashboard/src/pages/room.ts", "FULL"),  # the same
-    ("metaserver/reclaim/chunk_check.cc", "LOST"),  # a finding of fsck
-    ("metaserver/diagnosis/timeline.cc", "SERVER_SLOW"),  # an event
-    ("metaserver/operations/join_server.cc", "DISK_DAMAGED"),  # an event
-    ("metaserver/operations/note_fault.cc", "META_OUTDATED"),  # an event
-    ("metaserver/requests/loss_reports.h", "WRITES_LOST"),  # an event
+    ("metaserver/reports/fsck/chunk_check.cc", "LOST"),  # a finding of fsck
+    ("metaserver/reports/health/timeline.cc", "SERVER_SLOW"),  # an event
+    ("metaserver/machine/cluster/join_server.cc", "DISK_DAMAGED"),  # an event
+    ("metaserver/machine/cluster/note_fault.cc", "META_OUTDATED"),  # an event
+    ("metaserver/leader/sessions/loss_reports.h", "WRITES_LOST"),  # an event
 }
 
 

@@ -2,7 +2,7 @@ set(parts client.cc client_files.cc client_rules.cc disk_files.cc disk_promises.
     machine.cc message_hash.cc model_disk.cc network.cc operator.cc plan.cc process.cc seed_runner.cc seeds.cc service.cc simulation.cc
     administration.cc feature_rules.cc snapshot_traffic.cc state.cc ../common/forgetful_files.cc
     shortage_simulation.cc ../common/short_disk.cc ../common/shortage_episode.cc ../common/shortage_matrix.cc)
-cairn_library(cairn_simulated SOURCES ${parts} DEPS cairn_metadata)
+cairn_library(cairn_simulated SOURCES ${parts} DEPS cairn_meta_api)
 cairn_executable(cairn_simulation SOURCES main.cc DEPS cairn_simulated)
 cairn_test(cairn_simulation_test SIMULATOR TIMEOUT 1500
            SOURCES simulation_test.cc log_shortage_test.cc state_shortage_test.cc DEPS cairn_simulated)
@@ -23,7 +23,7 @@ target_compile_definitions(cairn_simulation_test PRIVATE CAIRN_SIMULATION="${CMA
 file(GLOB core CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/raft/core/*.cc)
 # Not under sanitizers: what it compiles once more they have seen.
 cairn_executable(cairn_simulation_bugs_test SOURCES seeded_bugs_test.cc ${parts} ${core}
-                 DEPS cairn_metadata GTest::gmock GTest::gtest_main)
+                 DEPS cairn_meta_api GTest::gmock GTest::gtest_main)
 cairn_nightly_test(cairn_simulation_bugs_test 600)
 target_compile_definitions(cairn_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)
 add_subdirectory(chunks)

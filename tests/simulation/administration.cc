@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/books/bookkeeper.h"
-#include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/rows/snapshot_rows.h"
 #include "namespace/quota_id.h"
 #include "namespace/rows/rows.h"
 #include "tests/support/new_cluster.h"

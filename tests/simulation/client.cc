@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/operations/replies.h"
+#include "metaserver/machine/apply/replies.h"
 #include "tests/simulation/administration.h"
 #include "tests/simulation/machine.h"
 #include "tests/simulation/process.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "metaserver/operations/replies.h"
+#include "metaserver/machine/apply/replies.h"
 
 namespace cairn::simulation {
 

@@ -4,12 +4,12 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/books/bookkeeper.h"
-#include "metaserver/snapshots/past_view.h"
-#include "metaserver/snapshots/snapshot_rows.h"
-#include "metaserver/trash/trash_rows.h"
+#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/rows/trash_rows.h"
+#include "metaserver/machine/snapshots/past_view.h"
 #include "namespace/rows/state_hash.h"
-#include "tests/metaserver/books/walk.h"
+#include "tests/metaserver/machine/apply/walk.h"
 
 namespace cairn::simulation {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "metaserver/operations/replies.h"
-#include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/rows/snapshot_rows.h"
 #include "namespace/rows/rows.h"
 #include "tests/simulation/harness_bug.h"
 #include "tests/simulation/machine.h"

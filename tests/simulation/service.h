@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/inode_allocator.h"
-#include "metaserver/sessions/session_table.h"
+#include "metaserver/leader/sessions/session_table.h"
+#include "metaserver/runtime/inode_allocator.h"
 #include "raft/core/ready.h"
 #include "tests/simulation/state.h"
 #include "tests/simulation/world.h"

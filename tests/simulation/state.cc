@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include "metaserver/operations/apply.h"
+#include "metaserver/machine/apply/apply.h"
 #include "metaserver/store/kv_store.h"
 #include "namespace/rows/rows.h"
 #include "tests/simulation/harness_bug.h"

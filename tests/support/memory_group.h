@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/requests/metadata_service.h"
-#include "metaserver/service/service_gate.h"
-#include "metaserver/transactions/coordination.h"
+#include "metaserver/api/admin/service_gate.h"
+#include "metaserver/api/metadata/metadata_service.h"
+#include "metaserver/leader/transactions/coordination.h"
 #include "namespace/rows/scan_rows.h"
-#include "tests/metaserver/requests/service_test.h"
+#include "tests/metaserver/api/metadata/service_test.h"
 #include "tests/support/new_cluster.h"
 
 namespace cairn::testing {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/requests/metadata_service.h"
+#include "metaserver/api/metadata/metadata_service.h"
 #include "tests/support/memory_log.h"
 #include "tests/support/new_cluster.h"
 

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "metaserver/service/founding_command.h"
+#include "metaserver/api/admin/founding_command.h"
 
 namespace cairn {
 

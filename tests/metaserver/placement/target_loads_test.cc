@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/metaserver/cluster/hand_made_shape.h"
+#include "tests/metaserver/leader/disks/hand_made_shape.h"
 
 namespace cairn {
 namespace {

@@ -1,4 +1,4 @@
-#include "tests/metaserver/operations/extending.h"
+#include "tests/metaserver/machine/apply/extending.h"
 
 namespace cairn::testing {
 

@@ -1,5 +1,5 @@
 // Files of which so many cuts wait to be trimmed that no other can be made.
-#include "tests/metaserver/operations/extending.h"
+#include "tests/metaserver/machine/apply/extending.h"
 
 namespace cairn::testing {
 

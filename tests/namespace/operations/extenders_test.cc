@@ -1,6 +1,6 @@
 #include "namespace/operations/extenders.h"
 
-#include "tests/metaserver/operations/extending.h"
+#include "tests/metaserver/machine/apply/extending.h"
 
 namespace cairn::testing {
 

@@ -1,7 +1,7 @@
 #include <random>
 
 #include "namespace/operations/file_cuts.h"
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 #include "tests/metaserver/seed.h"
 
 namespace cairn::testing {

@@ -2,7 +2,7 @@
 
 #include "namespace/operations/extenders.h"
 #include "tests/common/require.h"
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
 

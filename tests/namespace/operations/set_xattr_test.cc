@@ -3,7 +3,7 @@
 #include "namespace/rows/state_hash.h"
 #include "permissions/acl.h"
 #include "permissions/xattr_rules.h"
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
 

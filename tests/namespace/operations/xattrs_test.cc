@@ -1,7 +1,7 @@
 #include "namespace/operations/xattrs.h"
 
 #include "permissions/xattr_rules.h"
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
 

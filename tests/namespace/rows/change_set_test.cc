@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "tests/metaserver/operations/namespace.h"
+#include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
 namespace {

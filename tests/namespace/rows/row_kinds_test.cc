@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/jobs/tree_job_rows.h"
-#include "metaserver/layers/layer_rows.h"
-#include "metaserver/snapshots/snapshot_rows.h"
-#include "metaserver/trash/deletion_gaps.h"
-#include "metaserver/trash/trash_rows.h"
+#include "metaserver/machine/rows/layer_rows.h"
+#include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/rows/trash_rows.h"
+#include "metaserver/machine/rows/tree_job_rows.h"
+#include "metaserver/machine/trash/deletion_gaps.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {

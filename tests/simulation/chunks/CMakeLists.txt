@@ -7,7 +7,7 @@ set(chunk_parts replaced_system.cc block_truth.cc chunk_client.cc chunk_damage.c
     short_members.cc ../../common/short_disk.cc ../../common/shortage_episode.cc ../../common/shortage_matrix.cc)
 add_library(chunk_simulated OBJECT ${chunk_parts})
 cairn_setup_target(chunk_simulated)
-target_link_libraries(chunk_simulated PUBLIC cairn_chunkreplication cairn_metacluster)
+target_link_libraries(chunk_simulated PUBLIC cairn_chunkreplication cairn_meta_api)
 cairn_executable(chunk_simulation SOURCES main.cc DEPS chunk_simulated)
 cairn_executable(chunk_simulation_test SOURCES chunk_simulation_test.cc damage_matrix_test.cc shortage_matrix_test.cc
                  DEPS chunk_simulated GTest::gmock GTest::gtest_main)
@@ -32,6 +32,6 @@ cairn_executable(chunk_simulation_bugs_test SOURCES seeded_bugs_test.cc ${chunk_
                  ${CMAKE_SOURCE_DIR}/chunkserver/service/chunk_service.cc
                  ${CMAKE_SOURCE_DIR}/chunkserver/service/request_checks.cc
                  ${CMAKE_SOURCE_DIR}/chunkserver/service/token_gate.cc
-                 DEPS cairn_chunkstore cairn_metacluster GTest::gmock GTest::gtest_main)
+                 DEPS cairn_chunkstore cairn_meta_api GTest::gmock GTest::gtest_main)
 cairn_nightly_test(chunk_simulation_bugs_test 1800)
 target_compile_definitions(chunk_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)

@@ -11,9 +11,9 @@
 #include <string>
 
 #include "cairn/v1/cluster.pb.h"
-#include "metaserver/cluster/era_tally.h"
-#include "metaserver/cluster/member_reports.h"
-#include "metaserver/cluster/server_registry.h"
+#include "metaserver/leader/disks/era_tally.h"
+#include "metaserver/leader/disks/member_reports.h"
+#include "metaserver/leader/disks/server_registry.h"
 #include "metaserver/placement/plan_members.h"
 #include "metaserver/placement/plan_moves.h"
 #include "tests/simulation/chunks/session_keeper.h"

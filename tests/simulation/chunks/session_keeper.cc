@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/cluster/fence_watch.h"
+#include "metaserver/leader/disks/fence_watch.h"
 #include "rpc/chunk_token.h"
 #include "tests/simulation/chunks/chunk_bug.h"
 

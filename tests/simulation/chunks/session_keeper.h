@@ -1,6 +1,6 @@
 // What the metaserver of a simulated cluster knows of sessions: the keys of tokens, who is shut
 // out, and when what a session held may pass on. What it tells chunkservers and when a fence has
-// passed is real (metaserver/sessions/admission, cluster/fence_watch, rpc/chunk_token).
+// passed is real (metaserver/runtime/admission, cluster/fence_watch, rpc/chunk_token).
 #pragma once
 
 #include <functional>
@@ -8,9 +8,9 @@
 #include <string>
 
 #include "cairn/v1/cluster.pb.h"
-#include "metaserver/cluster/server_registry.h"
+#include "metaserver/leader/disks/server_registry.h"
 #include "metaserver/placement/id_table.h"
-#include "metaserver/sessions/admission.h"
+#include "metaserver/runtime/admission.h"
 #include "tests/simulation/chunks/chunk_world.h"
 
 namespace cairn::simulation::chunks {

@@ -2,7 +2,7 @@
 #include <map>
 #include <set>
 
-#include "metaserver/transactions/lives.h"
+#include "metaserver/machine/transactions/lives.h"
 #include "tests/simulation/coordination/world.h"
 
 namespace cairn::testing {

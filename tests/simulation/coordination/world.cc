@@ -4,7 +4,7 @@
 #include "common/printable.h"
 #include "namespace/mount_rules.h"
 #include "namespace/rows/find_inode.h"
-#include "tests/metaserver/books/walk.h"
+#include "tests/metaserver/machine/apply/walk.h"
 
 namespace cairn::testing {
 namespace {

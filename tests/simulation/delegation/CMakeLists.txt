@@ -1,9 +1,9 @@
 set(parts mount.cc network.cc oracle.cc simulation.cc)
 cairn_test(delegation_simulation_test SIMULATOR SOURCES simulation_test.cc ${parts}
-           DEPS cairn_metadata cairn_client)
+           DEPS cairn_meta_api cairn_client)
 
 # These libraries once more, with bugs that can be switched on. Their objects take precedence over the libraries' own.
-foreach(library cairn_delegation cairn_metadata)
+foreach(library cairn_delegation cairn_meta_api)
   get_target_property(sources ${library} SOURCES)
   get_target_property(folder ${library} SOURCE_DIR)
   list(TRANSFORM sources PREPEND ${folder}/)
@@ -13,6 +13,6 @@ foreach(library cairn_delegation cairn_metadata)
   target_compile_definitions(${library}_with_bugs PRIVATE CAIRN_SEEDED_BUGS)
 endforeach()
 cairn_executable(delegation_simulation_bugs_test SOURCES seeded_bugs_test.cc ${parts}
-                 DEPS cairn_delegation_with_bugs cairn_metadata_with_bugs cairn_metadata cairn_client cairn_test_main)
+                 DEPS cairn_delegation_with_bugs cairn_metadata_with_bugs cairn_meta_api cairn_client cairn_test_main)
 cairn_nightly_test(delegation_simulation_bugs_test 600)
 target_compile_definitions(delegation_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)

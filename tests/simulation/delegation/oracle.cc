@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "client/delegation/commands.h"
-#include "metaserver/operations/apply.h"
-#include "metaserver/operations/replies.h"
+#include "metaserver/machine/apply/apply.h"
+#include "metaserver/machine/apply/replies.h"
 #include "namespace/operations/delegable.h"
 #include "namespace/rows/schema.h"
-#include "tests/metaserver/books/walk.h"
+#include "tests/metaserver/machine/apply/walk.h"
 
 namespace cairn::delegation_simulation {
 

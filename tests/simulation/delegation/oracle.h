@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cairn/v1/command.pb.h"
-#include "metaserver/replicated_state.h"
+#include "metaserver/runtime/replicated_state.h"
 #include "metaserver/store/kv_store.h"
 
 namespace cairn::delegation_simulation {

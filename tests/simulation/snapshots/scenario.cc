@@ -7,10 +7,10 @@
 #include <cstdio>
 #include <set>
 
-#include "metaserver/layers/file_layers.h"
-#include "metaserver/snapshots/diff.h"
-#include "metaserver/snapshots/snapshot_rows.h"
-#include "metaserver/trash/trash_rows.h"
+#include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/rows/trash_rows.h"
+#include "metaserver/machine/snapshots/diff.h"
 #include "namespace/operations/queries.h"
 #include "namespace/snapshot_ids.h"
 #include "tests/simulation/snapshots/world.h"

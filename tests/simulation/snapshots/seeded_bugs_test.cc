@@ -6,7 +6,7 @@
 #ifndef CAIRN_SEEDED_BUGS  // The linter reads this file without the build's flags.
 #define CAIRN_SEEDED_BUGS
 #endif
-#include "metaserver/snapshots/snapshot_bug.h"
+#include "metaserver/machine/rows/snapshot_bug.h"
 #include "tests/simulation/snapshots/scenario.h"
 
 namespace cairn::testing {

@@ -4,11 +4,11 @@
 
 #include <utility>
 
-#include "metaserver/books/bookkeeper.h"
-#include "metaserver/layers/file_layers.h"
-#include "metaserver/layers/layer_steps.h"
-#include "metaserver/operations/apply.h"
-#include "metaserver/snapshots/snapshot_rows.h"
+#include "metaserver/machine/apply/apply.h"
+#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/layers/layer_steps.h"
+#include "metaserver/machine/rows/snapshot_rows.h"
 #include "namespace/operations/queries.h"
 #include "namespace/pools.h"
 #include "namespace/rows/scan_rows.h"

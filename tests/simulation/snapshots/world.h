@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cairn/v1/command.pb.h"
-#include "metaserver/snapshots/past_view.h"
+#include "metaserver/machine/snapshots/past_view.h"
 #include "namespace/rows/transaction.h"
 #include "tests/simulation/random.h"
 #include "tests/simulation/snapshots/model_disks.h"

@@ -1,0 +1,89 @@
+#include "metaserver/api/admin/layout_admin.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "cairn/v1/admin.pb.h"
+#include "cairn/v1/methods.pb.h"
+#include "common/logging.h"
+#include "metaserver/machine/apply/command_table.h"
+#include "metaserver/placement/plan_groups.h"
+#include "metaserver/reports/search/where.h"
+#include "metaserver/runtime/map_pages.h"
+#include "metaserver/runtime/outcome.h"
+
+namespace cairn {
+namespace {
+
+using SetLayoutCall = Call<v1::SetLayoutRequest, v1::SetLayoutResponse>;
+
+// A pool that is new gets its groups when its first file is written: it is better to say now that
+// this cannot work.
+Status CheckNewPool(uint32_t copies, const MapSnapshot& map, const ServerRegistry& registry) {
+  uint32_t in_service = 0;
+  for (const auto& [id, record] : map.servers) {
+    const bool gone = registry.View(record).presence == ServerView::Presence::kGone;
+    in_service += !gone && record.state() != v1::SERVER_DRAINING ? 1 : 0;
+  }
+  if (copies > in_service) {
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "{} copies need {} chunkservers, {} are in service", copies, copies,
+                         in_service);
+  }
+  const bool has_groups = std::ranges::any_of(map.pools, [&](const auto& entry) {
+    return entry.second.copies() == copies && entry.second.group_count() > 0;
+  });
+  if (copies == 0 || has_groups) return OkStatus();
+  return CheckRoomForGroups(map, GroupCountFor(copies, in_service), copies);
+}
+
+Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
+                                const v1::SetLayoutRequest& request) {
+  if (!parts.state->Serves()) {
+    return Fail(ErrorCode::kNotLeader, "only the leader has the status of the chunkservers");
+  }
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts.maps->Get());
+  RETURN_IF_ERROR(CheckNewPool(request.copies(), *map, *parts.registry));
+  const std::unique_ptr<ReadView> view = parts.state->View();
+  ASSIGN_OR_RETURN(const InodeId inode,
+                   FindInode(*view, InodeId(request.inode()), request.path()));
+  v1::Command command;
+  v1::SetLayoutCommand& set = *command.mutable_set_layout();
+  set.set_inode(inode.value);
+  set.set_copies(request.copies());
+  set.set_chunk_size(request.chunk_size());
+  set.set_inherit(request.inherit());
+  return command;
+}
+
+// No mount gets a lease on the directory while `change` exists.
+void ProposeLayout(const LayoutAdminParts& parts, const v1::Command& command,
+                   const LeaseTable::Change& change, const SetLayoutCall& call) {
+  const v1::SetLayoutCommand& set = command.set_layout();
+  parts.state->Propose(command, [set, change, call](const Result<v1::Outcome>& outcome) {
+    const Status status = StatusOfOutcome(outcome);
+    if (!status.ok()) return call.Fail(status);
+    LOG_INFO("layout set inode={} copies={} chunk_size={} inherit={}", set.inode(), set.copies(),
+             set.chunk_size(), set.inherit());
+    call.Reply({});
+  });
+}
+
+void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
+  const Result<v1::Command> command = MakeCommand(parts, call.request());
+  if (!command.has_value()) return call.Fail(command.error());
+  parts.leases->BeginChange(SessionId(0), InodesChangedBy(*command),
+                            [parts, command = *command, call](const LeaseTable::Change& change) {
+                              ProposeLayout(parts, command, change, call);
+                            });
+}
+
+}  // namespace
+
+void RegisterLayoutAdmin(Dispatcher& dispatcher, LayoutAdminParts parts) {
+  dispatcher.Handle<v1::SetLayoutRequest, v1::SetLayoutResponse>(
+      v1::ADMIN_SET_LAYOUT, [parts](const SetLayoutCall& call) { SetLayout(parts, call); });
+}
+
+}  // namespace cairn

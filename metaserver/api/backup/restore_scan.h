@@ -1,0 +1,80 @@
+// One comparison of the restored files with the chunks on the disks, a page at a time. Its memory
+// grows with the number of groups, of disks and of files that were folded since the backup.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "cairn/v1/backup.pb.h"
+#include "metaserver/api/backup/disk_inventory.h"
+#include "metaserver/api/backup/restored_layer.h"
+#include "metaserver/leader/disks/metadata_guard.h"
+#include "metaserver/leader/disks/server_registry.h"
+#include "metaserver/runtime/map_cache.h"
+#include "metaserver/runtime/replicated_state.h"
+
+namespace cairn {
+
+// Everything must outlive its users.
+struct BackupParts {
+  ReplicatedState* state = nullptr;
+  MapCache* maps = nullptr;
+  ServerRegistry* registry = nullptr;
+  ChunkInspector* inspector = nullptr;
+  const Clock* clock = nullptr;
+  const MetadataGuard* guard = nullptr;
+};
+
+// Thread-compatible. Calls block on the log and on chunkservers.
+class RestoreScan {
+ public:
+  RestoreScan(const BackupParts& parts, v1::CheckRestoreRequest request)
+      : parts_(parts), request_(std::move(request)) {}
+
+  // kNotFound: no restore waits. kBusy: the disks have not all taken the new cluster id yet.
+  Status Begin();
+  // When confirming, the last page puts the cluster into service.
+  // REQUIRES: all calls so far have succeeded, and no page was the last.
+  Result<v1::CheckRestoreResponse> Next();
+
+ private:
+  Status FindDisks();
+  Status BeginConfirm();
+  // Takes one chunk or finishes one file or layer.
+  Status Step();
+  void NoteNumbers();
+  void CountOrphan();
+  Status CompareWithLayer(RestoredLayer& layer);
+  Status FinishLayer(RestoredLayer& layer);
+  void NameFiles();
+  Status ApplyPage();
+  Status Finish();
+  Status Propose(v1::RestoreCommand step);
+
+  const BackupParts parts_;
+  const v1::CheckRestoreRequest request_;
+  Term term_;
+  std::shared_ptr<const MapSnapshot> map_;
+  std::map<ServerId, v1::ServerRecord> disks_;
+  std::unique_ptr<DiskInventory> inventory_;
+  ChunkCopies copies_;  // of the next chunk
+  std::vector<RestoredLayer> layers_;
+  size_t next_layer_ = 0;
+  std::optional<InodeId> next_number_ = InodeId();  // It follows those, and is unset at the end.
+  FoldedChunks folded_;
+  // A frozen layer may have bytes past their sizes now. They are cut when their tops are judged.
+  std::set<InodeId> files_over_changes_;
+  std::map<PgId, GroupTally> tallies_;
+  v1::RestoreCommand::Finish finish_;
+  uint64_t last_orphan_ = 0;  // the inode of the last chunk that had no file
+  // These describe the current page.
+  v1::CheckRestoreResponse page_;
+  std::map<ServerId, v1::SetAsideRequest> unusable_;
+  v1::RestoreCommand cuts_;
+};
+
+}  // namespace cairn

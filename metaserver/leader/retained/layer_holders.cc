@@ -1,0 +1,119 @@
+#include "metaserver/leader/retained/layer_holders.h"
+
+#include <algorithm>
+#include <deque>
+
+#include "common/printable.h"
+#include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/rows/trash_rows.h"
+#include "metaserver/reports/search/file_paths.h"
+#include "namespace/rows/scan_rows.h"
+#include "namespace/snapshot_ids.h"
+
+namespace cairn {
+namespace {
+
+constexpr size_t kMostHolderRows = 4000;
+
+std::string SavedInodeKey(const LayerUser& user) {
+  return SavedRowKey(schema::InodeKey(user.id), user.serial);
+}
+
+// Returns the file's number in a snapshot that shows it, or 0.
+InodeId NumberInShownSnapshot(const ReadView& view, const LayerUser& user) {
+  const auto row = LoadRow<v1::SavedRow>(view, SavedInodeKey(user)).value_or(std::nullopt);
+  if (!row) return {};
+  InodeId found;
+  for (const v1::Cover& cover : row->covers()) {
+    const InodeId directory(cover.directory());
+    const auto visit = [&](std::string_view, const v1::SnapshotRow& snapshot) {
+      if (snapshot.era() >= cover.end_era()) return false;
+      if (IsShown(snapshot)) found = InodeInSlot(snapshot.slot(), user.id);
+      return found == InodeId();
+    };
+    (void)ScanRows<v1::SnapshotRow>(view, SnapshotPrefix(directory),
+                                    SnapshotKey(directory, cover.first_era()), visit)
+        .ok();
+    if (found != InodeId()) break;
+  }
+  return found;
+}
+
+// Layers exist only while the books are kept, so each row has its name.
+std::string ClimbToRoot(const ReadView& view, InodeId inode, bool is_trashed) {
+  std::string path;
+  while (inode != kRootInode) {
+    auto row = LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)).value_or(std::nullopt);
+    if (is_trashed && (!row || row->name().empty() || path.empty())) {
+      row = FindHoldingRow(view, {LayerUser::Kind::kTrash, inode}).value_or(std::nullopt);
+    }
+    if (!row || row->name().empty()) break;
+    const std::string name = "/" + Printable(row->name());
+    if (path.size() + name.size() > kMostPathBytes) break;
+    path.insert(0, name);
+    inode = InodeId(row->parent());
+  }
+  return inode == kRootInode ? path : "..." + path;
+}
+
+}  // namespace
+
+Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId layer) {
+  std::vector<LayerUser> holders;
+  ASSIGN_OR_RETURN(const std::optional<v1::LayerRecord> record, FindLayer(view, layer));
+  if (!record || record->state() == v1::LayerRecord::TOP) {
+    holders.push_back({LayerUser::Kind::kFile, record ? InodeId(record->inode()) : layer});
+    return holders;
+  }
+  size_t left = kMostHolderRows;
+  for (std::deque<InodeId> open{layer}; !open.empty() && left > 0; open.pop_front()) {
+    ASSIGN_OR_RETURN(const std::vector<LayerUser> users, FindLayerUsers(view, open.front(), left));
+    left -= users.size();
+    for (const LayerUser& user : users) {
+      user.kind == LayerUser::Kind::kLayer ? open.push_back(user.id) : holders.push_back(user);
+    }
+  }
+  std::ranges::stable_sort(holders, {}, &LayerUser::kind);
+  return holders;
+}
+
+Result<std::optional<v1::InodeRecord>> FindHoldingRow(const ReadView& view, const LayerUser& user) {
+  std::optional<v1::InodeRecord> row;
+  if (user.kind == LayerUser::Kind::kFile) {
+    ASSIGN_OR_RETURN(row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(user.id)));
+  } else if (user.kind == LayerUser::Kind::kSnapshot) {
+    ASSIGN_OR_RETURN(const auto saved, LoadRow<v1::SavedRow>(view, SavedInodeKey(user)));
+    if (saved) row = saved->inode();
+  } else if (user.kind == LayerUser::Kind::kTrash) {
+    const std::optional<v1::TrashedInode> trashed = FindTrashedInode(view, user.id);
+    if (trashed) row = trashed->inode();
+  }
+  return row;
+}
+
+std::string PathOfHolder(const ReadView& view, const LayerUser& user) {
+  if (user.kind == LayerUser::Kind::kTrash) {
+    const std::string path = ClimbToRoot(view, user.id, /*is_trashed=*/true);
+    // A file that was open at its removal has come here without its name.
+    return (path == "..." ? fmt::format("... inode {}", user.id) : path) + " (in the trash)";
+  }
+  if (user.kind != LayerUser::Kind::kSnapshot) return ClimbToRoot(view, user.id, false);
+  const InodeId shown = NumberInShownSnapshot(view, user);
+  if (shown == InodeId()) return ClimbToRoot(view, user.id, false) + " (in a hidden snapshot)";
+  const std::string path = ClimbToRoot(view, shown, false);
+  return path.starts_with('/') ? path : path + " (in a snapshot)";
+}
+
+Result<std::vector<InodeId>> FindLayersOfFile(const ReadView& view, InodeId inode,
+                                              const v1::FileMap& file) {
+  std::vector<InodeId> layers;
+  v1::TokenClaims claims;
+  RETURN_IF_ERROR(DescribeLayers(view, inode, file, claims));
+  const InodeId top = claims.has_top() ? InodeId(claims.top()) : inode;
+  if (top != InodeId()) layers.push_back(top);
+  for (const v1::BaseLayer& base : claims.bases()) layers.emplace_back(base.id());
+  return layers;
+}
+
+}  // namespace cairn

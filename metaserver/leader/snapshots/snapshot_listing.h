@@ -1,0 +1,21 @@
+// Lists the snapshots of many directories, with the space that only they hold.
+#pragma once
+
+#include "cairn/v1/quotas.pb.h"
+#include "cairn/v1/snapshots.pb.h"
+#include "metaserver/leader/snapshots/held_space.h"
+#include "namespace/rows/read_view.h"
+
+namespace cairn {
+
+v1::SnapshotInfo DescribeSnapshot(const v1::SnapshotRow& snapshot);
+
+// Returns one page of the directories at or below that of the request which the caller can list.
+Result<v1::ListSnapshotsResponse> ListSnapshotsBelow(const ReadView& view,
+                                                     const v1::ListSnapshotsRequest& request,
+                                                     const HeldSpace& held);
+
+// Adds the directories whose snapshots hold most.
+void AddLargestSnapshots(const ReadView& view, const HeldSpace& held, v1::RoomUse& room);
+
+}  // namespace cairn

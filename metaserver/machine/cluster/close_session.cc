@@ -1,0 +1,122 @@
+#include <algorithm>
+#include <vector>
+
+#include "metaserver/machine/locks/locked_file.h"
+#include "metaserver/machine/rows/add_event.h"
+#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/operations.h"
+#include "namespace/operations/drop_link.h"
+#include "namespace/operations/extenders.h"
+#include "namespace/rows/scan_rows.h"
+
+namespace cairn {
+
+namespace {
+
+Status ReleaseOrphans(SessionId session, MetadataTransaction& txn) {
+  std::vector<InodeId> orphans;
+  RETURN_IF_ERROR(txn.Scan(schema::kOrphanPrefix, schema::kOrphanPrefix,
+                           [&](std::string_view key, std::string_view) {
+                             orphans.emplace_back(schema::KeyNumber(key.substr(1)));
+                             return true;
+                           }));
+  for (InodeId orphan : orphans) RETURN_IF_ERROR(ReleaseHolder(orphan, session, txn));
+  return OkStatus();
+}
+
+// The files it was writing.
+Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransaction& txn) {
+  std::vector<InodeId> written;
+  RETURN_IF_ERROR(ScanRows<v1::ExtendRecord>(
+      txn, schema::kExtendPrefix, schema::kExtendPrefix,
+      [&](std::string_view key, const v1::ExtendRecord& record) {
+        const auto& sessions = record.sessions();
+        if (std::find(sessions.begin(), sessions.end(), session.value) != sessions.end()) {
+          written.emplace_back(schema::KeyNumber(key.substr(1)));
+        }
+        return true;
+      }));
+  return written;
+}
+
+// The session's row is gone, and whatever it wrote past a size and did not commit goes (rule L5).
+// A file that cannot be cut yet is cut by whoever makes it longer.
+Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn) {
+  for (const InodeId id : written) {
+    ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+    if (!inode) {  // a session must end whatever is left behind
+      txn.Erase(schema::ExtendKey(id));
+      continue;
+    }
+    const Result<bool> cut = CutForTheGone(*inode, txn);
+    if (!cut && cut.error().code() != ErrorCode::kBusy) return cut.error();
+    // It may have overwritten bytes, so the file gets another tag (rule T2).
+    const bool has_tags =
+        txn.state().has_books() && !CoordinationBugIs(CoordinationBug::kAbandonedKeepsTag);
+    if (cut.value_or(false) || has_tags) txn.StoreInode(*inode);
+    txn.NoteEvent(v1::CHANGE_ABANDONED, *inode);
+  }
+  return OkStatus();
+}
+
+Status EraseReplies(SessionId session, MetadataTransaction& txn) {
+  std::vector<std::string> keys;
+  const std::string prefix = schema::ReplyPrefix(session);
+  RETURN_IF_ERROR(txn.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
+    keys.emplace_back(key);
+    return true;
+  }));
+  for (std::string& key : keys) txn.Erase(std::move(key));
+  return OkStatus();
+}
+
+v1::EventRecord ShutOutEvent(const v1::SessionRecord& session, const MetadataTransaction& txn) {
+  v1::EventRecord event;
+  event.set_severity("warning");
+  event.set_code("SESSION_SHUT_OUT");
+  event.set_subject(session.host() + ":" + session.mount_point());
+  event.set_text(fmt::format(
+      fmt::runtime(EventWording(txn,
+                                "session {}: what it held passes on, what it did not flush is lost",
+                                "session {} was evicted: its locks and leases are released, and "
+                                "its unflushed writes are lost")),
+      session.id()));
+  return event;
+}
+
+// In the same command as all that the session held: nothing of it can pass on before the fence is
+// known to exist (rules L1, C11).
+void ShutOut(const v1::SessionRecord& session, const std::vector<InodeId>& written,
+             const v1::Time& time, MetadataTransaction& txn) {
+  v1::Fence fence;
+  fence.set_sequence(txn.state().next_fence() + 1);
+  fence.set_session(session.id());
+  *fence.mutable_time() = time;
+  for (const InodeId inode : written) fence.add_written(inode.value);
+  txn.Put(schema::FenceKey(fence.sequence()), fence);
+  txn.mutable_state().set_next_fence(fence.sequence());
+  AddEvent(ShutOutEvent(session, txn), time, txn);
+}
+
+}  // namespace
+
+Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction& txn) {
+  const SessionId id(command.close_session().session());
+  v1::Outcome outcome;
+  outcome.set_session(id.value);
+  ASSIGN_OR_RETURN(auto session, LoadRow<v1::SessionRecord>(txn, schema::SessionKey(id)));
+  if (!session) return outcome;  // closed before
+  txn.Erase(schema::SessionKey(id));
+  txn.Erase(schema::ClientKey(session->client_id()));
+  ASSIGN_OR_RETURN(const std::vector<InodeId> written, WrittenBy(id, txn));
+  if (command.close_session().fence()) ShutOut(*session, written, command.time(), txn);
+  RETURN_IF_ERROR(EraseReplies(id, txn));
+  RETURN_IF_ERROR(EraseDelegation(id, txn));
+  RETURN_IF_ERROR(EraseAllowances(id, txn));
+  RETURN_IF_ERROR(CutItsFiles(written, txn));
+  RETURN_IF_ERROR(ReleaseOrphans(id, txn));
+  RETURN_IF_ERROR(EndLocks(id, command.close_session().fence(), command, outcome, txn));
+  return outcome;
+}
+
+}  // namespace cairn

@@ -1,0 +1,44 @@
+#include "metaserver/machine/rows/operations.h"
+#include "namespace/pools.h"
+
+namespace cairn {
+
+namespace {
+
+// The row stays, because the map has no way to announce that a group is gone.
+Status RetireGroup(PgId id, MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(auto group, LoadRow<v1::PlacementGroup>(txn, schema::GroupKey(id)));
+  if (!group) return Status::Error(ErrorCode::kNotFound, "placement group {}", id);
+  group->clear_members();
+  group->clear_activated();
+  group->set_epoch(group->epoch() + 1);
+  group->set_changed_at(txn.state().map_version() + 1);
+  group->set_lost(true);
+  group->set_is_retired(true);
+  txn.Put(schema::GroupKey(id), *group);
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<v1::Outcome> SetPool(const v1::Command& command, MetadataTransaction& txn) {
+  const v1::SetPoolCommand& set = command.set_pool();
+  const std::string key = schema::PoolKey(PoolId(set.pool()));
+  ASSIGN_OR_RETURN(auto pool, LoadRow<v1::Pool>(txn, key));
+  if (!pool) return Fail(ErrorCode::kNotFound, "pool {}", set.pool());
+  if (set.min_active() > pool->copies()) {
+    return Fail(ErrorCode::kInvalidArgument, "invalid minimum of {} active copies out of {}",
+                set.min_active(), pool->copies());
+  }
+  const std::string before = pool->SerializeAsString();
+  if (set.min_active() != 0) pool->set_min_active(set.min_active());
+  if (set.end_generation() == pool->generation()) EndGeneration(*pool);
+  for (const uint32_t id : set.retired_groups()) RETURN_IF_ERROR(RetireGroup(PgId(id), txn));
+  if (set.remove() && pool->group_count() == 0) pool->set_is_removed(true);
+  if (pool->SerializeAsString() == before && set.retired_groups().empty()) return v1::Outcome();
+  txn.Put(key, *pool);
+  txn.mutable_state().set_map_version(txn.state().map_version() + 1);
+  return v1::Outcome();
+}
+
+}  // namespace cairn

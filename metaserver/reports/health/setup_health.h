@@ -1,0 +1,15 @@
+// Health items for what only an operator can put right: clocks, host names, drains that have
+// nowhere to go, and restores. Pure.
+#pragma once
+
+#include <vector>
+
+#include "metaserver/reports/health/health.h"
+
+namespace cairn {
+
+// Adds RESTORE_PENDING, HOST_CLASH, CLOCK_SKEW and DRAIN_STUCK.
+void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const ClusterShape& shape,
+                   std::vector<v1::HealthItem>& items);
+
+}  // namespace cairn
