@@ -2,64 +2,15 @@
 """Checks what reviews should not have to: who includes whom, sizes, mirrored tests, READMEs.
 
   scripts/check_tree.py [ROOT]       lists `path:line: rule` and exits 1 if anything is wrong
-  scripts/check_tree.py --self-test  breaks each rule in a small tree and sees that it is told
 """
 import ast
 import os
 import re
 import subprocess
 import sys
-import tempfile
 from collections.abc import Iterator
 
-# The one table of who may include whom; ARCHITECTURE.md quotes it and is compared with it. A folder
-# may always include itself. "proto" is the generated code, cairn/v1/*.
-MAY_INCLUDE = {
-    "common": [],
-    "permissions": ["common", "proto"],
-    "namespace": ["permissions", "common", "proto"],
-    "health": ["common", "proto"],
-    "rpc": ["common", "proto"],
-    "monitoring": ["rpc", "common", "proto"],
-    "raft/core": ["common/ids.h", "common/status.h"],
-    "raft/storage": ["raft/core", "common", "proto"],
-    "raft": ["raft", "rpc", "common", "proto"],
-    "metaserver": ["raft", "namespace", "permissions", "health", "monitoring", "rpc", "common",
-                   "proto"],
-    "chunkserver": ["monitoring", "rpc", "common", "proto"],
-    "client": ["namespace", "permissions", "rpc", "common", "proto"],
-    "fuse_client": ["client/file_system.h", "client/file_locks.h", "monitoring", "rpc", "common",
-                    "proto"],
-    "cli": ["permissions/wider_access.h", "health", "rpc", "common", "proto"],
-}
-OUR_FOLDERS = {folder.split("/")[0] for folder in MAY_INCLUDE} | {"proto", "tests", "bench"}
-
-# The subsystems of client/: which others each may use, and the headers that others may include.
-# The files in client/ itself may use every subsystem.
-CLIENT_SUBSYSTEMS = {
-    "cache": ([], ["kernel_invalidator", "metadata_cache", "recall_handler"]),
-    "local_read": ([], ["local_reads"]),
-    "delegation": ([], ["commands", "delegation_state"]),
-    "metadata": (["cache", "delegation"],
-                 ["access_times", "conversions", "delegation", "event_listener", "file_calls",
-                  "known_names", "metadata_client", "near_full", "open_registry", "quota_calls",
-                  "request_numbers", "session", "transactions"]),
-    "locks": (["metadata"], ["lock_manager"]),
-    "chunks": (["local_read", "metadata"], ["chunk_client", "own_host", "token_renewal"]),
-    "write": (["cache", "chunks", "metadata"], ["file_writer", "readable_file", "stored_bytes"]),
-    "read": (["chunks", "write"], ["file_reader", "hole_finder"]),
-    "unleased": (["cache", "chunks", "metadata", "read", "write"],
-                 ["feed_lag", "unleased_names", "unleased_opens"]),
-    "ranges": (["chunks", "read", "write"], ["range_writer"]),
-}
-CLIENT_SHARED_HEADERS = ["file_locks", "file_system", "open_file", "route", "window"]
-
-# The folders of replication. Each may include only those before it, and the headers beside them.
-REPLICATION = "chunkserver/replication/"
-REPLICATION_LAYERS = ["core", "map", "group", "disk", "peers", "integrity", "read", "write",
-                      "recovery"]
-# The core only decides. It gets the time, and what the store and the peers said, as arguments.
-IMPURE = re.compile(r"\b(Mutex|SystemClock|Deadline|ThreadPool|ChunkStore|LOG_[A-Z]+)\b")
+from dependency_rules import MAY_INCLUDE, REPLICATION, check_dependencies, owner_of
 
 # The state of these folders is private to its classes.
 ENCAPSULATED = ("client/", REPLICATION)
@@ -85,7 +36,8 @@ COVERED_BY = {
          "metaserver/leader/trash/full_disks.cc", "metaserver/api/metadata/trash_handlers.cc"],
         "tests/cluster/snapshots/trash_test.py"),
     **dict.fromkeys(["cli/trash/undo_run.cc", "cli/trash/undo_scope.cc",
-                     "cli/trash/journal_pairs.cc", "metaserver/machine/trash/recreated_directories.cc"],
+                     "cli/trash/journal_pairs.cc",
+                     "metaserver/machine/trash/recreated_directories.cc"],
                     "tests/cluster/snapshots/undo_test.py"),
     "metaserver/api/metadata/queued_removals.cc": "tests/cluster/snapshots/undo_test.py",
     "cli/trash/database_job.cc": "tests/cluster/snapshots/repeated_undo_test.py",
@@ -93,7 +45,8 @@ COVERED_BY = {
     "cli/trash/undo_since.cc": "tests/cli/trash/undo_plan_test.cc",
     "metaserver/machine/trash/displacement.cc": "tests/cluster/snapshots/repeated_undo_test.py",
     "metaserver/machine/trash/lost_journals.cc": "tests/cluster/snapshots/repeated_undo_test.py",
-    "metaserver/machine/trash/trash_selection.cc": "tests/metaserver/machine/jobs/trash_source_test.cc",
+    "metaserver/machine/trash/trash_selection.cc":
+        "tests/metaserver/machine/jobs/trash_source_test.cc",
     **dict.fromkeys(["cli/trash/deletions.cc", "cli/trash/undo_choice.cc"],
                     "tests/cli/trash/undo_plan_test.cc"),
     "cli/snapshots/schedule.cc": "tests/cluster/snapshots/snapshot_test.py",
@@ -102,7 +55,8 @@ COVERED_BY = {
         ["metaserver/machine/layers/file_layers.cc", "metaserver/machine/rows/layer_rows.cc",
          "metaserver/machine/layers/layer_steps.cc", "metaserver/machine/snapshots/diff.cc",
          "metaserver/machine/snapshots/row_history.cc", "metaserver/machine/snapshots/past_view.cc",
-         "metaserver/machine/rows/snapshot_rows.cc", "metaserver/machine/snapshots/snapshot_steps.cc",
+         "metaserver/machine/rows/snapshot_rows.cc",
+         "metaserver/machine/snapshots/snapshot_steps.cc",
          "metaserver/machine/snapshots/tree_side.cc"],
         "tests/simulation/snapshots/simulation_test.cc"),
     "metaserver/leader/jobs/tree_job_runner.cc": "tests/cluster/snapshots/job_test.py",
@@ -111,54 +65,81 @@ COVERED_BY = {
     **dict.fromkeys(
         ["metaserver/machine/rows/trash_rows.cc", "metaserver/machine/trash/trash_steps.cc"],
         "tests/metaserver/machine/trash/trash_keeper_test.cc"),
-    "metaserver/leader/access/snapshot_rights.cc": "tests/metaserver/api/metadata/snapshot_handlers_test.cc",
-    "metaserver/reports/health/schedule_health.cc": "tests/metaserver/leader/snapshots/schedules_test.cc",
-    "metaserver/machine/layers/clone_file.cc": "tests/metaserver/api/metadata/clone_handlers_test.cc",
-    "metaserver/leader/snapshots/cold_files.cc": "tests/metaserver/api/metadata/clone_handlers_test.cc",
-    "metaserver/leader/proposals/write_gate.cc": "tests/metaserver/leader/snapshots/snapshot_taker_test.cc",
-    "metaserver/leader/sessions/lease_snapshots.cc": "tests/metaserver/leader/snapshots/snapshot_taker_test.cc",
-    "metaserver/machine/snapshots/retention.cc": "tests/metaserver/leader/snapshots/schedules_test.cc",
-    "metaserver/leader/snapshots/snapshots.cc": "tests/metaserver/leader/snapshots/snapshot_taker_test.cc",
+    "metaserver/leader/access/snapshot_rights.cc":
+        "tests/metaserver/api/metadata/snapshot_handlers_test.cc",
+    "metaserver/reports/health/schedule_health.cc":
+        "tests/metaserver/leader/snapshots/schedules_test.cc",
+    "metaserver/machine/layers/clone_file.cc":
+        "tests/metaserver/api/metadata/clone_handlers_test.cc",
+    "metaserver/leader/snapshots/cold_files.cc":
+        "tests/metaserver/api/metadata/clone_handlers_test.cc",
+    "metaserver/leader/proposals/write_gate.cc":
+        "tests/metaserver/leader/snapshots/snapshot_taker_test.cc",
+    "metaserver/leader/sessions/lease_snapshots.cc":
+        "tests/metaserver/leader/snapshots/snapshot_taker_test.cc",
+    "metaserver/machine/snapshots/retention.cc":
+        "tests/metaserver/leader/snapshots/schedules_test.cc",
+    "metaserver/leader/snapshots/snapshots.cc":
+        "tests/metaserver/leader/snapshots/snapshot_taker_test.cc",
     "metaserver/runtime/task_loop.cc": "tests/metaserver/leader/snapshots/schedules_test.cc",
-    "metaserver/leader/snapshots/writer_pauses.cc": "tests/metaserver/leader/snapshots/snapshot_taker_test.cc",
+    "metaserver/leader/snapshots/writer_pauses.cc":
+        "tests/metaserver/leader/snapshots/snapshot_taker_test.cc",
     "chunkserver/replication/write/fold_plan.cc":
         "tests/chunkserver/replication/write/fold_path_test.cc",
-    "metaserver/leader/reclaim/fold_budget.cc": "tests/metaserver/leader/reclaim/layer_collector_test.cc",
-    "metaserver/leader/retained/layer_viewers.cc": "tests/metaserver/leader/retained/layer_pruner_test.cc",
-    "metaserver/machine/jobs/directory_settings.cc": "tests/cluster/snapshots/restore_in_place_test.py",
+    "metaserver/leader/reclaim/fold_budget.cc":
+        "tests/metaserver/leader/reclaim/layer_collector_test.cc",
+    "metaserver/leader/retained/layer_viewers.cc":
+        "tests/metaserver/leader/retained/layer_pruner_test.cc",
+    "metaserver/machine/jobs/directory_settings.cc":
+        "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/machine/jobs/entry_exchange.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/machine/jobs/entry_moves.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     **dict.fromkeys(
         ["client/mapped_holes.cc", "client/metadata/user_threads.cc",
-         "metaserver/leader/transactions/freeze_check.cc", "metaserver/machine/frozen/frozen_listing.cc",
+         "metaserver/leader/transactions/freeze_check.cc",
+         "metaserver/machine/frozen/frozen_listing.cc",
          "metaserver/machine/queues/job_access.cc", "metaserver/machine/trash/moved_trash.cc"],
         "tests/cluster/users/isolation_test.py"),
     "cli/trash/database_servers.cc": "tests/cluster/snapshots/live_databases_test.py",
-    "metaserver/machine/jobs/endangered_databases.cc": "tests/cluster/snapshots/restore_in_place_test.py",
+    "metaserver/machine/jobs/endangered_databases.cc":
+        "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/leader/jobs/job_proposer.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "cli/jobs/directory_copy.cc": "tests/cluster/snapshots/restore_in_place_test.py",
-    "metaserver/machine/jobs/kept_directories.cc": "tests/cluster/snapshots/restore_in_place_test.py",
+    "metaserver/machine/jobs/kept_directories.cc":
+        "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/machine/jobs/replaced_tree.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/machine/jobs/restore_usage.cc": "tests/cluster/snapshots/restore_in_place_test.py",
     "cli/jobs/restored_journals.cc": "tests/cluster/snapshots/restore_in_place_test.py",
-    "metaserver/machine/jobs/restore_in_place.cc": "tests/cluster/snapshots/restore_in_place_test.py",
-    "metaserver/machine/jobs/surviving_links.cc": "tests/cluster/snapshots/restore_in_place_test.py",
+    "metaserver/machine/jobs/restore_in_place.cc":
+        "tests/cluster/snapshots/restore_in_place_test.py",
+    "metaserver/machine/jobs/surviving_links.cc":
+        "tests/cluster/snapshots/restore_in_place_test.py",
     "metaserver/machine/snapshots/inherited_snapshots.cc":
         "tests/cluster/snapshots/restore_in_place_test.py",
-    "metaserver/leader/retained/group_retirement.cc": "tests/cluster/snapshots/retained_space_test.py",
+    "metaserver/leader/retained/group_retirement.cc":
+        "tests/cluster/snapshots/retained_space_test.py",
     "metaserver/leader/retained/paced_scan.cc": "tests/cluster/snapshots/retained_space_test.py",
-    "metaserver/leader/trash/space_forecast.cc": "tests/metaserver/leader/trash/trash_purger_test.cc",
-    "metaserver/leader/retained/retained_space.cc": "tests/cluster/snapshots/retained_space_test.py",
-    "metaserver/leader/retained/snapshot_space.cc": "tests/cluster/snapshots/retained_space_test.py",
+    "metaserver/leader/trash/space_forecast.cc":
+        "tests/metaserver/leader/trash/trash_purger_test.cc",
+    "metaserver/leader/retained/retained_space.cc":
+        "tests/cluster/snapshots/retained_space_test.py",
+    "metaserver/leader/retained/snapshot_space.cc":
+        "tests/cluster/snapshots/retained_space_test.py",
     "metaserver/leader/retained/trash_census.cc": "tests/cluster/snapshots/retained_space_test.py",
-    "metaserver/leader/snapshots/snapshot_listing.cc": "tests/cluster/snapshots/retained_space_test.py",
+    "metaserver/leader/snapshots/snapshot_listing.cc":
+        "tests/cluster/snapshots/retained_space_test.py",
     "metaserver/leader/snapshots/sync_wait.cc": "tests/cluster/snapshots/retained_space_test.py",
-    "metaserver/machine/jobs/hidden_tree.cc": "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
-    "metaserver/machine/jobs/inode_copier.cc": "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
+    "metaserver/machine/jobs/hidden_tree.cc":
+        "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
+    "metaserver/machine/jobs/inode_copier.cc":
+        "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
     "metaserver/machine/jobs/job_target.cc": "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
-    "metaserver/machine/jobs/tree_job_info.cc": "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
-    "metaserver/machine/rows/tree_job_rows.cc": "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
-    "metaserver/machine/jobs/tree_source.cc": "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
+    "metaserver/machine/jobs/tree_job_info.cc":
+        "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
+    "metaserver/machine/rows/tree_job_rows.cc":
+        "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
+    "metaserver/machine/jobs/tree_source.cc":
+        "tests/metaserver/machine/jobs/tree_job_steps_test.cc",
     "metaserver/placement/move_plan.cc": "tests/metaserver/placement/plan_moves_test.cc",
     "metaserver/placement/rebalance_progress.cc": "tests/metaserver/placement/plan_balance_test.cc",
     "chunkserver/heartbeat_route.cc": "tests/chunkserver/metaserver_calls_test.cc",
@@ -245,24 +226,37 @@ COVERED_BY = {
     "metaserver/machine/usage/sums.cc": "tests/metaserver/machine/apply/bookkeeper_test.cc",
     "client/metadata/quota_calls.cc": "tests/cluster/accounting/quota_test.py",
     "metaserver/api/admin/user_health.cc": "tests/cluster/accounting/home_quotas_test.py",
-    "metaserver/leader/proposals/quota_watch.cc": "tests/metaserver/api/metadata/quota_handlers_test.cc",
-    "metaserver/machine/quotas/change_allowances.cc": "tests/metaserver/machine/quotas/quota_keeper_test.cc",
-    "metaserver/machine/quotas/set_quota.cc": "tests/metaserver/machine/quotas/quota_keeper_test.cc",
-    "metaserver/machine/quotas/quota_status.cc": "tests/metaserver/machine/quotas/quota_keeper_test.cc",
-    "metaserver/reports/health/room_census.cc": "tests/metaserver/machine/quotas/quota_keeper_test.cc",
+    "metaserver/leader/proposals/quota_watch.cc":
+        "tests/metaserver/api/metadata/quota_handlers_test.cc",
+    "metaserver/machine/quotas/change_allowances.cc":
+        "tests/metaserver/machine/quotas/quota_keeper_test.cc",
+    "metaserver/machine/quotas/set_quota.cc":
+        "tests/metaserver/machine/quotas/quota_keeper_test.cc",
+    "metaserver/machine/quotas/quota_status.cc":
+        "tests/metaserver/machine/quotas/quota_keeper_test.cc",
+    "metaserver/reports/health/room_census.cc":
+        "tests/metaserver/machine/quotas/quota_keeper_test.cc",
     "metaserver/machine/quotas/standing.cc": "tests/metaserver/machine/quotas/quota_keeper_test.cc",
-    "metaserver/machine/transactions/freeze_steps.cc": "tests/metaserver/machine/frozen/frozen_trees_test.cc",
-    "metaserver/leader/transactions/freshness.cc": "tests/metaserver/machine/frozen/frozen_trees_test.cc",
-    "metaserver/leader/transactions/leader_query.cc": "tests/metaserver/machine/frozen/frozen_trees_test.cc",
-    "metaserver/api/metadata/peek_handlers.cc": "tests/metaserver/machine/frozen/frozen_trees_test.cc",
+    "metaserver/machine/transactions/freeze_steps.cc":
+        "tests/metaserver/machine/frozen/frozen_trees_test.cc",
+    "metaserver/leader/transactions/freshness.cc":
+        "tests/metaserver/machine/frozen/frozen_trees_test.cc",
+    "metaserver/leader/transactions/leader_query.cc":
+        "tests/metaserver/machine/frozen/frozen_trees_test.cc",
+    "metaserver/api/metadata/peek_handlers.cc":
+        "tests/metaserver/machine/frozen/frozen_trees_test.cc",
     "metaserver/leader/transactions/job_waiters.cc": "tests/metaserver/machine/queues/jobs_test.cc",
     "metaserver/machine/queues/queue_status.cc": "tests/metaserver/machine/queues/jobs_test.cc",
-    "metaserver/machine/transactions/queue_steps.cc": "tests/metaserver/machine/queues/jobs_test.cc",
+    "metaserver/machine/transactions/queue_steps.cc":
+        "tests/metaserver/machine/queues/jobs_test.cc",
     "metaserver/api/metadata/transaction_handlers.cc":
         "tests/metaserver/machine/transactions/request_check_test.cc",
-    "metaserver/machine/transactions/lives.cc": "tests/metaserver/leader/transactions/expirer_test.cc",
-    "metaserver/machine/transactions/name_steps.cc": "tests/metaserver/machine/transactions/transact_test.cc",
-    "metaserver/machine/transactions/transaction_run.cc": "tests/metaserver/machine/transactions/transact_test.cc",
+    "metaserver/machine/transactions/lives.cc":
+        "tests/metaserver/leader/transactions/expirer_test.cc",
+    "metaserver/machine/transactions/name_steps.cc":
+        "tests/metaserver/machine/transactions/transact_test.cc",
+    "metaserver/machine/transactions/transaction_run.cc":
+        "tests/metaserver/machine/transactions/transact_test.cc",
     "metaserver/machine/apply/keep_books.cc": "tests/metaserver/machine/apply/bookkeeper_test.cc",
     "namespace/rows/find_inode.cc": "tests/metaserver/api/metadata/files_handlers_test.cc",
     "rpc/grpc_watch.cc": "tests/cluster/accounting/books_test.py",
@@ -278,12 +272,17 @@ COVERED_BY = {
     "health/metaserver_view.cc": "tests/cli/metaservers/group_view_test.cc",
     "metaserver/api/backup/disk_inventory.cc": "tests/metaserver/api/backup/backup_service_test.cc",
     "metaserver/api/backup/restored_layer.cc": "tests/cluster/snapshots/layers_test.py",
-    "metaserver/leader/reclaim/fold_round.cc": "tests/metaserver/leader/reclaim/layer_collector_test.cc",
-    "metaserver/leader/reclaim/freeze_queue.cc": "tests/metaserver/leader/reclaim/layer_collector_test.cc",
-    "metaserver/leader/reclaim/layer_folder.cc": "tests/metaserver/leader/reclaim/layer_collector_test.cc",
-    "metaserver/leader/reclaim/removal_plan.cc": "tests/metaserver/leader/reclaim/removal_meter_test.cc",
+    "metaserver/leader/reclaim/fold_round.cc":
+        "tests/metaserver/leader/reclaim/layer_collector_test.cc",
+    "metaserver/leader/reclaim/freeze_queue.cc":
+        "tests/metaserver/leader/reclaim/layer_collector_test.cc",
+    "metaserver/leader/reclaim/layer_folder.cc":
+        "tests/metaserver/leader/reclaim/layer_collector_test.cc",
+    "metaserver/leader/reclaim/removal_plan.cc":
+        "tests/metaserver/leader/reclaim/removal_meter_test.cc",
     "metaserver/leader/reclaim/removal_round.cc": "tests/metaserver/leader/reclaim/reaper_test.cc",
-    "metaserver/leader/retained/layer_holders.cc": "tests/metaserver/reports/fsck/layer_check_test.cc",
+    "metaserver/leader/retained/layer_holders.cc":
+        "tests/metaserver/reports/fsck/layer_check_test.cc",
     "metaserver/api/backup/restore_scan.cc": "tests/metaserver/api/backup/backup_service_test.cc",
     "metaserver/api/backup/backup_source.cc": "tests/metaserver/api/backup/backup_service_test.cc",
     "metaserver/machine/apply/command_table.cc":
@@ -291,9 +290,12 @@ COVERED_BY = {
     "metaserver/machine/apply/commit_changes.cc":
         "tests/metaserver/api/metadata/delegation_handlers_test.cc",
     "metaserver/api/metadata/metadata_service.cc": "tests/metaserver/api/metadata/pipeline_test.cc",
-    "metaserver/leader/proposals/orphan_release.cc": "tests/metaserver/api/metadata/removal_handlers_test.cc",
-    "metaserver/leader/proposals/proposer.cc": "tests/metaserver/leader/proposals/entry_replies_test.cc",
-    "metaserver/leader/expiry/session_keeper.cc": "tests/metaserver/api/metadata/session_handlers_test.cc",
+    "metaserver/leader/proposals/orphan_release.cc":
+        "tests/metaserver/api/metadata/removal_handlers_test.cc",
+    "metaserver/leader/proposals/proposer.cc":
+        "tests/metaserver/leader/proposals/entry_replies_test.cc",
+    "metaserver/leader/expiry/session_keeper.cc":
+        "tests/metaserver/api/metadata/session_handlers_test.cc",
     "metaserver/leader/sessions/lease_delegations.cc":
         "tests/metaserver/api/metadata/delegation_handlers_test.cc",
     "namespace/operations/delegable.cc": "tests/client/metadata/delegation_test.cc",
@@ -371,7 +373,6 @@ GUIDES = ["ARCHITECTURE.md", "CONTRIBUTING.md", SAFETY_RULES]
 FUNCTION_OPENS = re.compile(r"\)( const| noexcept| override| final| ABSL_\w+| -> .*)* \{( +//.*)?$")
 TABLE_ROW = re.compile(r"\s*case .*:( +return .*;)?( +//.*)?$")
 TYPE_OPENS = re.compile(r"( *)(class|struct|enum class|enum) ([\w:]+)( final)?( :.*)? \{")
-INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]')
 
 
 def tree_files(root):
@@ -396,65 +397,6 @@ def kind_of(path):
 
 def is_script(path, lines):
     return path.endswith(".sh") or bool(lines) and re.match(r"#!.*\b(ba)?sh\b", lines[0])
-
-
-def owner_of(path):
-    """The longest folder of the table that holds `path`."""
-    holders = [f for f in MAY_INCLUDE if path.startswith(f + "/")]
-    return max(holders, key=len) if holders else None
-
-
-def may_include(owner, target):
-    for allowed in MAY_INCLUDE[owner] + [owner]:
-        if target == allowed or target.startswith(allowed + "/"):
-            return True
-    return False
-
-
-def check_includes(path, lines):
-    owner = owner_of(path)
-    for number, line in enumerate(lines, 1):
-        match = INCLUDE.match(line)
-        if not match or owner is None:
-            continue
-        target = re.sub(r"^cairn/v1/", "proto/", match.group(1))
-        if target.split("/")[0] in OUR_FOLDERS and not may_include(owner, target):
-            yield number, f"{owner} may not include {match.group(1)}"
-
-
-def check_client_includes(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
-    if not path.startswith("client/"):
-        return
-    own = os.path.dirname(path.removeprefix("client/"))
-    if own and own not in CLIENT_SUBSYSTEMS:
-        yield 1, f"{own} is not in CLIENT_SUBSYSTEMS"
-        return
-    for number, line in enumerate(lines, 1):
-        match = re.match(r'#include "client/(.*)\.h"', line)
-        other, header = os.path.split(match[1]) if match else (own, "")
-        if other == own:
-            continue
-        public = CLIENT_SUBSYSTEMS.get(other, ([], CLIENT_SHARED_HEADERS))[1]
-        if own and other and other not in CLIENT_SUBSYSTEMS[own][0]:
-            yield number, f"client/{own} may not use client/{other}"
-        elif header not in public:
-            yield number, f"{header}.h is private to client/{other}"
-
-
-def check_replication_layers(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
-    own = os.path.dirname(path.removeprefix(REPLICATION))
-    if not path.startswith(REPLICATION) or not path.endswith((".h", ".cc")) or not own:
-        return
-    if own not in REPLICATION_LAYERS:
-        yield 1, f"{own} is not in REPLICATION_LAYERS"
-        return
-    later = REPLICATION_LAYERS[REPLICATION_LAYERS.index(own) + 1:]
-    for number, line in enumerate(lines, 1):
-        included = re.match(f'#include "{REPLICATION}(\\w+)', line)
-        if included and (included[1] in later or own == "core" != included[1]):
-            yield number, f"replication/{own} may not use {included[1]}"
-        if own == "core" and (impure := IMPURE.search(line.split("//")[0])):
-            yield number, f"the core may not use {impure[1]}"
 
 
 def public_fields(lines: list[str], indent: str, is_public: bool) -> list[str]:
@@ -656,30 +598,6 @@ def check_readmes(files, lines_of):
             yield readme, 1, f"{length} lines, a README has at least {README_LEAST_LINES}"
 
 
-def quoted_table(lines):
-    """Rows `| folders | folders |` of ARCHITECTURE.md, as {folder: (line, set of folders)}."""
-    rows = {}
-    inside = False
-    for number, line in enumerate(lines, 1):
-        if line.startswith("#"):
-            inside = "Include rules" in line
-        cells = line.split("|")
-        if inside and len(cells) >= 4 and "everything" not in cells[2]:
-            for folder in re.findall(r"`([^`]+)`", cells[1]):
-                allowed = re.findall(r"`([^`]+)`", cells[2])
-                rows[folder] = (number, {a.removesuffix("/*") for a in allowed})
-    return rows
-
-
-def check_quote(lines):
-    rows = quoted_table(lines)
-    for folder, allowed in MAY_INCLUDE.items():
-        number, quoted = rows.get(folder, (1, None))
-        # A rule that names single headers is quoted by their folder.
-        if quoted != {re.sub(r"/[^/]+\.h$", "", a) for a in allowed}:
-            yield number, f"include table of `{folder}` differs from scripts/check_tree.py"
-
-
 def check(root):
     lines_of = {}
     for path in tree_files(root):
@@ -691,103 +609,21 @@ def check(root):
         if lines_of[path][-1] == "":
             lines_of[path].pop()
     headers_of = shared_constants(lines_of)
-    problems = []
+    problems = list(check_dependencies(lines_of))
     for path, lines in lines_of.items():
-        found = [check_includes(path, lines), check_lines(path, lines),
+        found = [check_lines(path, lines), check_public_state(path, lines),
                  check_mirror(path, lines_of), check_script(root, path, lines),
                  check_hiding(path, lines, headers_of), check_waits(path, lines),
-                 check_functions(path, lines), check_readme_columns(path, lines),
-                 check_client_includes(path, lines), check_public_state(path, lines),
-                 check_replication_layers(path, lines)]
+                 check_functions(path, lines), check_readme_columns(path, lines)]
         problems += [(path, number, text) for group in found for number, text in group]
     problems += check_readmes(lines_of, lines_of)
     problems += check_type_names(lines_of)
     problems += check_citations(lines_of)
     problems += check_older_files(lines_of)
-    if "ARCHITECTURE.md" in lines_of:
-        quote = check_quote(lines_of["ARCHITECTURE.md"])
-        problems += [("ARCHITECTURE.md", number, text) for number, text in quote]
     return sorted(f"{path}:{number}: {text}" for path, number, text in problems)
 
 
-def architecture():
-    rows = []
-    for folder, allowed in MAY_INCLUDE.items():
-        names = {re.sub(r"/[^/]+\.h$", "", a) for a in allowed}
-        rows.append(f"| `{folder}` | " + ", ".join(f"`{n}`" for n in sorted(names)) + " |")
-    return "## Include rules\n| folder | may include |\n|---|---|\n" + "\n".join(rows) + "\n"
-
-
-def self_test():
-    """Each case is one file put into a good tree, and a part of the line that must come of it."""
-    good = {"ARCHITECTURE.md": architecture(),
-            "common/a.cc": '#include "common/a.h"\n', "tests/common/a_test.cc": "\n",
-            "rpc/b.h": '#include "common/a.h"\n#include "cairn/v1/c.pb.h"\n',
-            "rpc/one.h": "inline constexpr int kOne = 1;\n",
-            SAFETY_RULES: "### M1 A rule\n`tests/common/a_test.cc`\n",
-            "common/class.h": "// Rule M1.\nclass A {\n" + "  void F() {\n  }\n" * 300 + "};\n",
-            "scripts/good.sh": "#!/bin/bash\ntrue\n"}
-    bad = [
-        ("common/b.h", '#include "rpc/b.h"\n', "common/b.h:1: common may not include rpc/b.h"),
-        ("client/b.h", '\n#include "metaserver/b.h"\n', "client/b.h:2: client may not"),
-        ("raft/core/b.h", '#include "common/file.h"\n', "raft/core may not include common/file.h"),
-        ("client/cache/b.h", '#include "client/write/file_writer.h"\n', "may not use client/write"),
-        ("client/read/b.h", '#include "client/write/write_buffer.h"\n', "private to client/write"),
-        ("client/read/b.h", '#include "client/file_table.h"\n', "file_table.h is private"),
-        ("client/b.h", "struct B {\n" + "  int a = F(), b;\n" * 7 + "};\n", "14 public fields"),
-        ("client/b.h", "class B {\n public:\n  absl::Mutex mu;\n};\n", "B has a public mutex"),
-        (REPLICATION + "read/b.h", f'#include "{REPLICATION}write/b.h"\n', "may not use write"),
-        (REPLICATION + "core/b.h", f'#include "{REPLICATION}parts.h"\n', "may not use parts"),
-        (REPLICATION + "core/b.h", "SystemClock clock_;\n", "the core may not use SystemClock"),
-        ("tests/twice.h", "struct A {\n};\n", "A is also defined in common/class.h"),
-        ("metaserver/b.h", '#include "tests/b.h"\n', "may not include tests/b.h"),
-        ("common/long.h", "void F() {\n" + '  G("}");\n' * 59 + "}\n", "1: a function of 61 lines"),
-        ("scripts/long.py", "def f():\n" + "    g()\n" * 60, "1: a function of 61 lines"),
-        ("README.md", "x" * 121 + "\n", "README.md:1: 121 columns"),
-        ("README.md", f"| a | {'x' * 121} |\n", "README.md:1: 121 columns"),
-        ("rpc/cites.h", "// See rule M2.\n", "rpc/cites.h:1: rule M2 is not in"),
-        ("tests/cites.h", "TEST(A, RuleC10Holds);\n", "tests/cites.h:1: rule C10 is not in"),
-        ("CONTRIBUTING.md", "`rpc/gone.h`\n", "rpc/gone.h does not exist"),
-        (OLDER_FILES, "# Old.\nrpc/b.h\nrpc/gone.h\n", "files.txt:3: rpc/gone.h does not exist"),
-        ("common/wide.h", "x" * 101 + "\n", "common/wide.h:1: 101 columns"),
-        ("proto/wide.proto", "x" * 141 + "\n", "proto/wide.proto:1: 141 columns"),
-        ("common/blank.h", "x \n", "common/blank.h:1: trailing whitespace"),
-        ("rpc/later.h", "// TO" "DO: more\n", "rpc/later.h:1: unfinished"),
-        ("client/untested.cc", "\n", "tests/client/untested_test.cc is missing"),
-        ("rpc/hides.cc", "constexpr int kOne{1};\n", "rpc/hides.cc:1: kOne is also in rpc/one.h"),
-        ("rpc/waits.h", "  mu_.AwaitWithTimeout(done, wait);\n", "rpc/waits.h:1: AwaitWithTimeout"),
-        ("client/waits.h", "std::chrono::system_clock::now();\n", "client/waits.h:1: chrono"),
-        ("scripts/broken.sh", "#!/bin/bash\nif true\n", "scripts/broken.sh:1: bash -n"),
-        ("rpc/README.md", "short\n", "rpc/README.md:1: 1 lines"),
-        ("ARCHITECTURE.md", architecture().replace("| `rpc` | `common`", "| `rpc` | `client`"),
-         "include table of `rpc`"),
-    ]
-    failures = []
-    if run_on(good):
-        failures.append(f"good tree: {run_on(good)}")
-    for path, text, expected in bad:
-        found = run_on({**good, path: text})
-        if not any(expected in line for line in found):
-            failures.append(f"{path}: expected '{expected}', found {found}")
-    three = {f"rpc/{name}.h": "\n" for name in "xyz"}
-    if not any("rpc/README.md:1: missing" in line for line in run_on({**good, **three})):
-        failures.append("three files without a README are not told")
-    print("\n".join(failures) or f"self-test: {len(bad) + 2} cases as expected")
-    return 1 if failures else 0
-
-
-def run_on(files):
-    with tempfile.TemporaryDirectory() as root:
-        for path, text in files.items():
-            os.makedirs(os.path.join(root, os.path.dirname(path)), exist_ok=True)
-            with open(os.path.join(root, path), "w", encoding="utf-8") as file:
-                file.write(text)
-        return check(root)
-
-
 def main():
-    if sys.argv[1:] == ["--self-test"]:
-        return self_test()
     root = sys.argv[1] if len(sys.argv) > 1 else os.path.join(os.path.dirname(__file__), "..")
     problems = check(root)
     if problems:

@@ -1,7 +1,7 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(check_tree ${CMAKE_SOURCE_DIR}/scripts/check_tree.py)
 add_test(NAME check_tree COMMAND ${Python3_EXECUTABLE} ${check_tree} ${CMAKE_SOURCE_DIR})
-add_test(NAME check_tree_self_test COMMAND ${Python3_EXECUTABLE} ${check_tree} --self-test)
+add_test(NAME check_tree_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_tree_test.py)
 set_tests_properties(check_tree check_tree_self_test PROPERTIES LABELS ci TIMEOUT 300)
 add_test(NAME health_codes
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/health_codes_test.py)
