@@ -14,4 +14,7 @@ Status CheckName(std::string_view name);
 // kNotFound: empty (as POSIX has it); kInvalidArgument: holds a NUL; kNameTooLong: over 4095 bytes.
 Status CheckSymlinkTarget(std::string_view target);
 
+// Length of the number that a transaction appends to a sequential name.
+inline constexpr size_t kSequenceDigits = 20;
+
 }  // namespace cairn

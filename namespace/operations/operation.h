@@ -1,4 +1,4 @@
-// What a table says of a command of the log.
+// One row of the command table.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,15 @@ enum class RoomNeeded {
   kAddsRows,     // It adds rows, or bytes that a user chooses.
 };
 
+// Whether a quota may refuse the command. It must not once a program has been told that the change
+// succeeded, nor for a removal (rule Q2).
+enum class QuotaRule { kNoQuota, kQuota };
+
+// Whether a frozen tree refuses the command (rule F1). It refuses changes by users, but not the
+// cleanup after changes from before the freeze.
+enum class FreezeRule { kNoFreeze, kFreeze };
+
+// No column has a default, so a new command must state each.
 struct Operation {
   using Run = Result<v1::Outcome> (*)(const v1::Command& command, MetadataTransaction& txn);
 
@@ -24,6 +33,8 @@ struct Operation {
   // is release 0.1, so no new command has it.
   uint32_t version;
   RoomNeeded room;
+  QuotaRule quota;
+  FreezeRule freeze;
 };
 
 }  // namespace cairn

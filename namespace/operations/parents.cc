@@ -6,6 +6,11 @@
 
 namespace cairn {
 
+bool ListsAllParents(const v1::InodeRecord& inode) {
+  const int listed = inode.other_parents_size() + (inode.parent() != 0 ? 1 : 0);
+  return IsDirectory(inode) || static_cast<uint32_t>(listed) >= inode.attributes().links();
+}
+
 void AddParent(InodeId parent, v1::InodeRecord& inode) {
   if (inode.parent() == 0) return inode.set_parent(parent.value);
   if (inode.other_parents_size() < kMostOtherParents) inode.add_other_parents(parent.value);

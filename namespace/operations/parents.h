@@ -11,6 +11,7 @@ namespace cairn {
 
 // Of a file with more names some are not known.
 inline constexpr int kMostOtherParents = 63;
+bool ListsAllParents(const v1::InodeRecord& inode);
 
 // For each name once, so also when it has others in the directory. Callers store `inode`.
 void AddParent(InodeId parent, v1::InodeRecord& inode);

@@ -5,6 +5,7 @@
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/operations.h"
 #include "namespace/operations/parents.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/times.h"
 #include "permissions/access.h"
 
@@ -55,14 +56,13 @@ Result<Move> LoadMove(const v1::RenameRequest& request, const MetadataTransactio
 // Is `directory` the same as `ancestor`, or below it?
 Result<bool> IsWithin(const v1::InodeRecord& directory, uint64_t ancestor,
                       const MetadataTransaction& txn) {
-  uint64_t at = directory.attributes().inode();
-  uint64_t parent = directory.parent();
-  while (at != ancestor && at != kRootInode.value) {
-    ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadDirectory(txn, InodeId(parent)));
-    at = parent;
-    parent = record.parent();
+  InodeId last(directory.attributes().inode());
+  for (AncestorWalk at(txn, InodeId(directory.parent())); last.value != ancestor; at.Up()) {
+    if (last == kRootInode) return false;
+    RETURN_IF_ERROR(at.LoadDirectory());
+    last = at.id();
   }
-  return at == ancestor;
+  return true;
 }
 
 // A directory must not become its own descendant.

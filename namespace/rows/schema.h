@@ -1,48 +1,15 @@
-// The key of every row (docs/formats/metadata_rows.md). Numbers are big-endian, so that rows of one
-// object are neighbours and scans come in order.
+// Every kind of metadata row. docs/formats/metadata_rows.md describes their contents.
 //
-//   s                                  StateRecord
-//   i <inode:8>                        InodeRecord
-//   d <parent:8> <hash:8> <name>       DentryRecord
-//   o <inode:8>                        OrphanRecord
-//   t <inode:8>                        TrimRecord
-//   e <inode:8>                        ExtendRecord
-//   S <session:8>                      SessionRecord
-//   R <session:8> <sequence:8>         ReplyRecord
-//   p <pool:4>                         Pool
-//   g <group:4>                        PlacementGroup
-//   v <server:4>                       ServerRecord
-//   c <client id>                      session id (8 bytes) of the mount that chose this id
-//   u <disk uuid>                      server id (8 bytes) of the chunkserver with this disk
-//   P                                  RepairRecord: the repair under way, or the last
-//   E <sequence:8>                     EventRecord; the newest 1000
-//   q                                  Settings
-//   X <name>                           Export
-//   x <inode:8> <name>                 XattrRecord
-//   l <inode:8>                        LockRecord
-//   L <session:8> <owner:8> <inode:8>  1: the owner waits for a lock there; 0: it only holds some
-//   f <sequence:8>                     Fence: a session that is shut out
-//   w <session:8> <directory:8>        empty: the directory is delegated to the session
-//   k                                  TokenKeysRecord
-//   U <parent:8> <directory:8>         Sums of a tree; the parent of the root is 0
-//   A <kind:4> <id:4>                  Sums of a user (kind 0) or a group (kind 1)
-//   N <inode:8> <directory:8> <name>   empty: a name that the inode's row does not hold
-//   F <revision:8>                     FeedBlock whose last event has this revision
-//   Q <quota:8>                        QuotaRecord
-//   a <session:8> <quota:8>            AllowanceRecord
-//   H <quota:8>                        HeldRecord: the sum of those
-//   D <inode:8>                        LifeRecord
-//   T <kind:4> <due:8> <inode:8>       TimerRecord
-//   W <directory:8>                    QueueRecord
-//   J <inode:8>                        JobRecord
-//   j <directory:8> <position:8>       inode (8 bytes) of a job that is ready
-//   Z <directory:8>                    FreezeRecord
-//   O <inode:8>                        empty: an incomplete file with several links
+// Each line of the table defines three names in cairn::schema. For Xattr they are:
 //
-// The keys of layers and of snapshots are made in metaserver/layers and metaserver/snapshots.
+//   XattrKey(inode, name)   the key of one row
+//   XattrPrefix(inode)      the prefix of the rows with these leading fields
+//   kXattrPrefix            the prefix of all rows of the kind
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,47 +17,109 @@
 #include "common/ids.h"
 #include "common/status.h"
 #include "namespace/quota_id.h"
+#include "namespace/rows/key_format.h"
+
+// The columns: letter, name, whether a backup has the rows, MountCopy, value type and key fields.
+// A value is a message of cairn.v1, a Number, a RowKey, or Empty.
+// clang-format off
+#define CAIRN_ROW_KINDS(ROW)                                                                       \
+  /* Files and directories. They come first, because the table is searched in order. */            \
+  ROW("i", Inode,             true,  kOfInode, InodeRecord,      (InodeId))                        \
+  ROW("d", Dentry,            true,  kOfInode, DentryRecord,     (InodeId parent, HashedName))     \
+  ROW("e", Extend,            true,  kOfInode, ExtendRecord,     (InodeId))                        \
+  ROW("o", Orphan,            true,  kOfInode, OrphanRecord,     (InodeId))                        \
+  ROW("t", Trim,              true,  kOfInode, TrimRecord,       (InodeId))                        \
+  ROW("x", Xattr,             true,  kOfInode, XattrRecord,      (InodeId, Name))                  \
+  ROW("l", Lock,              false, kOfInode, LockRecord,       (InodeId))                        \
+  /* The cluster. A backup has the state row in its header. */                                     \
+  ROW("s", State,             false, kStandIn, StateRecord,      ())                               \
+  ROW("p", Pool,              true,  kStandIn, Pool,             (PoolId))                         \
+  ROW("g", Group,             true,  kNone,    PlacementGroup,   (PgId))                           \
+  ROW("v", Server,            true,  kNone,    ServerRecord,     (ServerId))                       \
+  ROW("u", Disk,              true,  kNone,    Number,           (Name uuid))                      \
+  ROW("P", Repair,            false, kNone,    RepairRecord,     ())                               \
+  ROW("E", Event,             true,  kNone,    EventRecord,      (uint64_t sequence))              \
+  ROW("q", Settings,          true,  kNone,    Settings,         ())                               \
+  ROW("X", Export,            true,  kNone,    Export,           (Name))                           \
+  ROW("k", TokenKeys,         false, kNone,    TokenKeysRecord,  ())                               \
+  /* Sessions. */                                                                                  \
+  ROW("S", Session,           false, kStandIn, SessionRecord,    (SessionId))                      \
+  ROW("c", Client,            false, kNone,    Number,           (Name client_id))                 \
+  ROW("R", Reply,             false, kNone,    ReplyRecord,      (SessionId, uint64_t sequence))   \
+  ROW("L", LockOwner,         false, kNone,    Number,                                             \
+                                                             (SessionId, uint64_t owner, InodeId)) \
+  ROW("w", Delegation,        false, kNone,    Empty,            (SessionId, InodeId directory))   \
+  ROW("f", Fence,             false, kNone,    Fence,            (uint64_t sequence))              \
+  /* Accounting and quotas. */                                                                     \
+  ROW("U", TreeSums,          true,  kNone,    Sums,                                               \
+                                                              (InodeId parent, InodeId directory)) \
+  ROW("A", OwnerSums,         true,  kNone,    Sums,             (uint64_t owner))                 \
+  ROW("N", Name,              true,  kNone,    Empty,                                              \
+                                                               (InodeId, InodeId directory, Name)) \
+  ROW("O", LinkedIncomplete,  true,  kNone,    Empty,            (InodeId))                        \
+  ROW("F", Feed,              false, kNone,    FeedBlock,        (uint64_t revision))              \
+  ROW("Q", Quota,             true,  kNone,    QuotaRecord,      (QuotaId))                        \
+  ROW("a", Allowance,         false, kNone,    AllowanceRecord,  (SessionId, QuotaId))             \
+  ROW("H", Held,              false, kNone,    HeldRecord,       (QuotaId))                        \
+  /* Timers, queues and frozen trees. */                                                           \
+  ROW("D", Life,              true,  kNone,    LifeRecord,       (InodeId))                        \
+  ROW("T", Timer,             true,  kNone,    TimerRecord,                                        \
+                                                        (uint32_t kind, uint64_t due_ms, InodeId)) \
+  ROW("W", Queue,             true,  kNone,    QueueRecord,      (InodeId directory))              \
+  ROW("J", Job,               true,  kNone,    JobRecord,        (InodeId))                        \
+  ROW("j", ReadyJob,          true,  kNone,    Number,                                             \
+                                                               (InodeId queue, uint64_t position)) \
+  ROW("Z", Freeze,            true,  kNone,    FreezeRecord,     (InodeId top))                    \
+  /* Layers. */                                                                                    \
+  ROW("Y", Layer,             true,  kNone,    LayerRecord,      (InodeId layer))                  \
+  ROW("y", LayerUser,         true,  kNone,    Empty,                                              \
+                                    (InodeId layer, uint32_t kind, InodeId user, uint64_t serial)) \
+  ROW("z", LayerMark,         true,  kNone,    Empty,            (InodeId layer))                  \
+  /* Snapshots. The first two sort after all other keys: they are often scanned to their */        \
+  /* end, and such a scan steps over every tombstone up to the next row. */                        \
+  ROW("~", Snapshot,          true,  kNone,    SnapshotRow,                                        \
+                                                                (InodeId directory, uint64_t era)) \
+  ROW("}", UnsettledSnapshot, true,  kNone,    Empty,                                              \
+                                                                (InodeId directory, uint64_t era)) \
+  ROW("m", SnapshotSlot,      true,  kNone,    RowKey,           (uint32_t slot))                  \
+  ROW("C", Schedule,          true,  kNone,    SnapshotSchedule, (InodeId directory))              \
+  ROW("h", History,           true,  kNone,    SavedRow,                                           \
+                                                           (RowKey, uint8_t zero, uint64_t until)) \
+  ROW("I", SavedRowList,      true,  kNone,    Empty,                                              \
+                                                        (InodeId directory, uint64_t era, RowKey)) \
+  /* Tree jobs. */                                                                                 \
+  ROW("B", TreeJobSlot,       true,  kNone,    TreeJobRecord,    (uint64_t slot))                  \
+  ROW("G", UnfilledDirectory, true,  kNone,    UnfilledDirectory,                                  \
+                                                                (uint64_t job, uint64_t position)) \
+  ROW("b", LinkedCopy,        true,  kNone,    Number,           (uint64_t job, InodeId source))   \
+  /* The trash. */                                                                                 \
+  ROW("r", TrashedName,       true,  kNone,    TrashedName,      (InodeId directory, Name))        \
+  ROW("V", TrashQueue,        true,  kNone,    QueuedTrash,                                        \
+                                                 (bool is_large, uint64_t due_ms, uint64_t entry)) \
+  ROW("M", TrashedInode,      true,  kNone,    TrashedInode,     (InodeId))                        \
+  ROW("K", TrashedDirectory,  true,  kNone,    TrashedDirectory, (InodeId))                        \
+  ROW("n", TrashedDeletion,   true,  kNone,    TrashedDeletion,                                    \
+                                                            (uint64_t remover, uint64_t deletion))
+// clang-format on
 
 namespace cairn::schema {
 
-std::string StateKey();
-std::string InodeKey(InodeId inode);
-std::string DentryKey(InodeId parent, std::string_view name);
-std::string DentryPrefix(InodeId parent);
-// The first possible key of an entry whose cookie is `cookie`.
-std::string DentryFrom(InodeId parent, uint64_t cookie);
-// The cookie inside a dentry key.
+// NOLINTBEGIN(bugprone-macro-parentheses)
+#define CAIRN_DEFINE_KEYS(letter, name, backup, mount, value, fields) \
+  inline constexpr std::string_view k##name##Prefix = letter;         \
+  inline constexpr KeyFormat<void fields> name##Key{letter[0]};       \
+  inline constexpr PrefixFormat<void fields> name##Prefix{letter[0]};
+// NOLINTEND(bugprone-macro-parentheses)
+CAIRN_ROW_KINDS(CAIRN_DEFINE_KEYS)
+#undef CAIRN_DEFINE_KEYS
+
+// The first possible key of an entry with this readdir cookie.
+inline constexpr KeyFormat<void(InodeId parent, uint64_t cookie)> DentryFrom{DentryKey.letter};
+
 uint64_t DentryCookie(std::string_view dentry_key);
-std::string OrphanKey(InodeId inode);
-std::string TrimKey(InodeId inode);
-std::string ExtendKey(InodeId inode);
-std::string XattrKey(InodeId inode, std::string_view name);
-std::string XattrPrefix(InodeId inode);
-std::string LockKey(InodeId inode);
-std::string LockOwnerKey(SessionId session, uint64_t owner, InodeId inode);
-std::string LockOwnerPrefix(SessionId session);
-std::string LockOwnerPrefix(SessionId session, uint64_t owner);
-// The inode inside a LockOwnerKey.
 InodeId LockedInode(std::string_view lock_owner_key);
-std::string SessionKey(SessionId session);
-std::string ReplyKey(SessionId session, uint64_t sequence);
-std::string ReplyPrefix(SessionId session);
-std::string PoolKey(PoolId pool);
-std::string GroupKey(PgId group);
-std::string ServerKey(ServerId server);
-std::string ClientKey(std::string_view client_id);
-std::string DiskKey(std::string_view disk_uuid);
-std::string RepairKey();
-std::string EventKey(uint64_t sequence);
-std::string SettingsKey();
-std::string ExportKey(std::string_view name);
-std::string FenceKey(uint64_t sequence);
-std::string TokenKeysKey();
-std::string DelegationKey(SessionId session, InodeId directory);
-std::string DelegationPrefix(SessionId session);
 std::pair<SessionId, InodeId> ParseDelegationKey(std::string_view key);
-std::string TreeSumsKey(InodeId parent, InodeId directory);
-std::string TreeSumsPrefix(InodeId parent);
+
 // An owner is a user or a group, as one number.
 constexpr uint64_t UserOwner(uint32_t uid) {
   return uid;
@@ -98,52 +127,38 @@ constexpr uint64_t UserOwner(uint32_t uid) {
 constexpr uint64_t GroupOwner(uint32_t gid) {
   return (uint64_t{1} << 32) | gid;
 }
-std::string OwnerSumsKey(uint64_t owner);
-std::string NameKey(InodeId inode, InodeId directory, std::string_view name);
-std::string NamePrefix(InodeId inode);
-std::string FeedKey(uint64_t revision);
-std::string QuotaKey(QuotaId quota);
-std::string AllowanceKey(SessionId session, QuotaId quota);
-std::string AllowancePrefix(SessionId session);
-std::string HeldKey(QuotaId quota);
-std::string LifeKey(InodeId inode);
-std::string TimerPrefix(uint32_t kind);
-std::string TimerKey(uint32_t kind, uint64_t due_ms, InodeId inode);
-std::string QueueKey(InodeId directory);
-std::string JobKey(InodeId inode);
-std::string ReadyJobPrefix(InodeId queue);
-std::string ReadyJobKey(InodeId queue, uint64_t position);
-std::string FreezeKey(InodeId top);
-std::string LinkedIncompleteKey(InodeId file);
 
 // The eight big-endian bytes `bytes` begins with. REQUIRES: there are eight.
 uint64_t KeyNumber(std::string_view bytes);
-// The value of a client row: a number as eight big-endian bytes.
+// The value of a Number row: eight big-endian bytes.
 std::string NumberValue(uint64_t value);
 
-inline constexpr std::string_view kInodePrefix = "i";
-inline constexpr std::string_view kDentryPrefix = "d";
-inline constexpr std::string_view kFreezePrefix = "Z";
-inline constexpr std::string_view kLinkedIncompletePrefix = "O";
-inline constexpr std::string_view kOrphanPrefix = "o";
-inline constexpr std::string_view kTrimPrefix = "t";
-inline constexpr std::string_view kExtendPrefix = "e";
-inline constexpr std::string_view kLockPrefix = "l";
-inline constexpr std::string_view kSessionPrefix = "S";
-inline constexpr std::string_view kPoolPrefix = "p";
-inline constexpr std::string_view kGroupPrefix = "g";
-inline constexpr std::string_view kServerPrefix = "v";
-inline constexpr std::string_view kEventPrefix = "E";
-inline constexpr std::string_view kExportPrefix = "X";
-inline constexpr std::string_view kFencePrefix = "f";
-inline constexpr std::string_view kDelegationPrefix = "w";
-inline constexpr std::string_view kTreeSumsPrefix = "U";
-inline constexpr std::string_view kOwnerSumsPrefix = "A";
-inline constexpr std::string_view kNamePrefix = "N";
-inline constexpr std::string_view kFeedPrefix = "F";
-inline constexpr std::string_view kQuotaPrefix = "Q";
-inline constexpr std::string_view kLifePrefix = "D";
-inline constexpr std::string_view kQueuePrefix = "W";
-inline constexpr std::string_view kJobPrefix = "J";
-
 }  // namespace cairn::schema
+
+namespace cairn {
+
+// What a mount with a delegation has of the rows of a kind.
+enum class MountCopy {
+  kNone,     // An operation that reads one must go to the leader.
+  kOfInode,  // The key begins with an inode, and the rows are delegated together with it.
+  kStandIn,  // The mount writes what its operations need to find there.
+};
+
+struct RowKind {
+  char letter;
+  size_t number_bytes;  // Total size of the key's numeric fields.
+  bool has_name;        // The key also has a name of at least one byte.
+  bool is_in_backup;
+  MountCopy mount_copy;
+};
+
+std::span<const RowKind> AllRowKinds();
+// Returns the kind of a key or of its prefix. Null means that there is none, which is an error.
+const RowKind* FindRowKind(std::string_view key);
+
+// Returns whether the key is of a known kind and has the length of that kind.
+bool IsWholeKey(std::string_view key);
+// Returns the inode with which the row is delegated, or 0 for other rows.
+InodeId OwnerOfRow(std::string_view key);
+
+}  // namespace cairn

@@ -12,6 +12,6 @@ cairn_test(cairn_namespace_test
           operations/sparse_chunks_test.cc operations/unlink_test.cc operations/unnamed_test.cc
           operations/lock_ranges_test.cc
           operations/xattrs_test.cc rows/overlay_test.cc rows/rows_test.cc rows/schema_test.cc rows/state_hash_test.cc
-          operations/commands_test.cc rows/change_set_test.cc rows/row_kinds_test.cc
+          operations/commands_test.cc rows/change_set_test.cc rows/ancestor_walk_test.cc
           rows/transaction_test.cc run_set_test.cc runs_test.cc times_test.cc ../metaserver/machine/apply/namespace.cc
   DEPS cairn_meta_api)

@@ -1,10 +1,10 @@
 #include "metaserver/machine/apply/apply.h"
 
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/apply/command_table.h"
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/observers.h"
 #include "metaserver/machine/apply/required_version.h"
 #include "metaserver/machine/cluster/restore.h"
+#include "metaserver/machine/rows/replies.h"
 
 namespace cairn {
 
@@ -23,15 +23,15 @@ Result<v1::Outcome> Run(const v1::Command& command, MetadataTransaction& txn) {
     return Fail(ErrorCode::kUnimplemented,
                 "the command has no operation that this version supports");
   }
-  Bookkeeper books(txn, command);
+  CommandObservers observers(txn, command);
   ASSIGN_OR_RETURN(v1::Outcome outcome, run(command, txn));
   txn.EndChange(command.time());
-  if (const Status kept = books.Finish(command.time()); !kept.ok()) {
+  if (const Status kept = observers.Finish(); !kept.ok()) {
     txn.RollBack();
     outcome = FailedOutcome(kept);
-    *outcome.mutable_quotas()->mutable_contended() = books.quota_news().contended();
-  } else if (books.quota_news().ByteSizeLong() > 0) {
-    outcome.mutable_quotas()->MergeFrom(books.quota_news());
+    *outcome.mutable_quotas()->mutable_contended() = observers.quota_news().contended();
+  } else if (observers.quota_news().ByteSizeLong() > 0) {
+    outcome.mutable_quotas()->MergeFrom(observers.quota_news());
   }
   if (outcome.has_transacted()) {
     outcome.mutable_transacted()->set_revision(txn.state().books().revision());
@@ -55,7 +55,7 @@ bool IsFinal(const v1::Outcome& outcome) {
 }  // namespace
 
 v1::Outcome ApplyCommand(const v1::Command& command, MetadataTransaction& txn) {
-  if (txn.state().has_restore() && !RunsDuringRestore(command)) {
+  if (txn.state().has_restore() && !TraitsOf(command).runs_during_restore) {
     return FailedOutcome(RestoreNotConfirmed());
   }
   if (txn.state().cluster_id().empty() && !command.has_found_cluster() && !command.has_restore()) {

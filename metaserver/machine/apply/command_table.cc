@@ -3,11 +3,14 @@
 #include <algorithm>
 
 #include "metaserver/machine/apply/required_version.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/jobs/tree_job_steps.h"
-#include "metaserver/machine/layers/clone_file.h"
 #include "metaserver/machine/layers/layer_steps.h"
-#include "metaserver/machine/rows/operations.h"
-#include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/locks/operations.h"
+#include "metaserver/machine/quotas/quota_keeper.h"
+#include "metaserver/machine/snapshots/clone_file.h"
+#include "metaserver/machine/snapshots/snapshot_steps.h"
+#include "metaserver/machine/transactions/transaction_run.h"
 #include "metaserver/machine/trash/trash_steps.h"
 #include "namespace/operations/access_time.h"
 #include "namespace/operations/commands.h"
@@ -75,70 +78,115 @@ Result<v1::Outcome> MarkHash(const v1::Command&, MetadataTransaction&) {
   return v1::Outcome();
 }
 
-// The commands that no mount runs itself. The others are in namespace/operations/operations.h.
-CommandTraits TraitsOfServerCommand(const v1::Command& c) {
+constexpr bool kDuringRestore = true;
+
+CommandTraits Row(Operation::Run run, uint32_t version, RoomNeeded room, QuotaRule quota,
+                  FreezeRule freeze, const v1::RequestId* id = nullptr,
+                  bool runs_during_restore = false) {
+  return {{run, version, room, quota, freeze}, id, runs_during_restore};
+}
+
+// Commands that change no file.
+CommandTraits TraitsOfClusterCommand(const v1::Command& c) {
   using enum RoomNeeded;
+  using enum QuotaRule;
+  using enum FreezeRule;
   using C = v1::Command;
   // clang-format off
   switch (c.operation_case()) {
-    case C::kRestore:           return {{Restore, kRestoreClusterVersion, RoomFor(c.restore())}};
-    case C::kLock:              return {{Lock, 1, RoomFor(c.lock())}, &c.lock().id()};
-    case C::kSetLayout:         return {{SetLayout, 1, kChangesRows}};
-    case C::kKeepBooks:         return {{KeepBooks, kBooksClusterVersion, RoomFor(c.keep_books())}};
-    case C::kTransact:          return {{Transact, kBooksClusterVersion, RoomFor(c.transact())},
-                                        &c.transact().request().id()};
-    case C::kSnapshot:          return {{RunSnapshotCommand, kBooksClusterVersion,
-                                         RoomFor(c.snapshot())}};
-    case C::kTreeJob:           return {{RunTreeJobCommand, kBooksClusterVersion,
-                                         AddsInodes(c.tree_job()) ? kAddsRows : kNone}};
-    case C::kCloneFile:         return {{CloneFile, kBooksClusterVersion, kAddsRows},
-                                        &c.clone_file().request().id()};
-    case C::kTrash:             return {{RunTrashCommand, kBooksClusterVersion,
-                                         c.trash().has_set() ? kChangesRows : kNone}};
-    case C::kCommitAccessTimes: return {{RunAccessTimes, kSmallFilesClusterVersion, kChangesRows},
-                                        &c.commit_access_times().id()};
-
-    // The room for these changes was checked when the session got its delegation.
-    case C::kCommitChanges:     return {{CommitChanges, kDelegationsVersion, kNone},
-                                        &c.commit_changes().id()};
-    // A session has one small row for each quota, and without it could not even overwrite a file.
-    case C::kChangeAllowances:  return {{ChangeAllowances, kBooksClusterVersion, kNone}};
-
-    // These free room.
-    case C::kCloseSession:      return {{CloseSession, 1, kNone}};
-    case C::kCancelLock:        return {{CancelLock, 1, kNone}, &c.cancel_lock().id()};
-    case C::kBreakLock:         return {{BreakLock, 1, kNone}};
-    case C::kLayer:             return {{RunLayerCommand, kBooksClusterVersion, kNone}};
-    case C::kRemoveOrphan:      return {{RemoveOrphan, 1, kNone}};
-    case C::kFinishTrim:        return {{FinishTrim, 1, kNone}};
-    case C::kRemoveServer:      return {{RemoveServer, 1, kNone}};
-
     // Only a mount with a session can remove files, and it opens one after a change of leader.
-    case C::kOpenSession:       return {{OpenSession, VersionFor(c.open_session()), kNone}};
+    case C::kOpenSession:       return Row(OpenSession, VersionFor(c.open_session()), kNone,
+                                           kNoQuota, kNoFreeze);
 
     // These two set the version. Their proposer has locked older programs out beforehand.
-    case C::kFoundCluster:      return {{FoundCluster, 1, kNone}};
-    case C::kRaiseClusterVersion: return {{RaiseClusterVersion, 1, kNone}};
+    case C::kFoundCluster:      return Row(FoundCluster, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kRaiseClusterVersion: return Row(RaiseClusterVersion, 1, kNone, kNoQuota, kNoFreeze);
 
     // The cluster depends on these, or an operator asks for them.
-    case C::kReserveInodes:     return {{ReserveInodes, 1, kNone}};
-    case C::kJoinServer:        return {{JoinServer, VersionFor(c.join_server()), kNone}};
-    case C::kNoteFault:         return {{NoteFault, kFaultRecordsClusterVersion, kNone}};
-    case C::kCreateGroups:      return {{CreateGroups, VersionFor(c.create_groups()), kNone}};
-    case C::kUpdateGroups:      return {{UpdateGroups, 1, kNone}};
-    case C::kActivateGroups:    return {{ActivateGroups, 1, kNone}};
-    case C::kSetPool:           return {{SetPool, 1, kNone}};
-    case C::kSetServer:         return {{SetServer, 1, kNone}};
-    case C::kSetQuota:          return {{SetQuota, kBooksClusterVersion, kNone}};
-    case C::kSetExport:         return {{SetExport, kExportsVersion, kNone}};
-    case C::kRemoveExport:      return {{RemoveExport, kExportsVersion, kNone}};
-    case C::kSetSettings:       return {{SetSettings, VersionFor(c.set_settings()), kNone}};
-    case C::kNoteRepair:        return {{NoteRepair, 1, kNone}};
-    case C::kNameMetaserver:    return {{NameMetaserver, 1, kNone}};
-    case C::kMarkHash:          return {{MarkHash, 1, kNone}};
-    case C::kStartScrub:        return {{StartScrub, 1, kNone}};
-    case C::kRotateTokenKey:    return {{RotateTokenKey, 1, kNone}};
-    default:                    return {{nullptr, 1, kNone}};
+    case C::kReserveInodes:     return Row(ReserveInodes, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kJoinServer:        return Row(JoinServer, VersionFor(c.join_server()), kNone, kNoQuota,
+                                           kNoFreeze, nullptr, kDuringRestore);
+    case C::kNoteFault:         return Row(NoteFault, kFaultRecordsClusterVersion, kNone, kNoQuota,
+                                           kNoFreeze);
+    case C::kCreateGroups:      return Row(CreateGroups, VersionFor(c.create_groups()), kNone,
+                                           kNoQuota, kNoFreeze);
+    case C::kUpdateGroups:      return Row(UpdateGroups, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kActivateGroups:    return Row(ActivateGroups, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kSetPool:           return Row(SetPool, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kSetServer:         return Row(SetServer, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kSetQuota:          return Row(SetQuota, kBooksClusterVersion, kNone, kNoQuota,
+                                           kNoFreeze);
+    case C::kSetExport:         return Row(SetExport, kExportsVersion, kNone, kNoQuota, kNoFreeze);
+    case C::kRemoveExport:      return Row(RemoveExport, kExportsVersion, kNone, kNoQuota,
+                                           kNoFreeze);
+    case C::kSetSettings:       return Row(SetSettings, VersionFor(c.set_settings()), kNone,
+                                           kNoQuota, kNoFreeze);
+    case C::kNoteRepair:        return Row(NoteRepair, 1, kNone, kNoQuota, kNoFreeze, nullptr,
+                                           kDuringRestore);
+    case C::kNameMetaserver:    return Row(NameMetaserver, 1, kNone, kNoQuota, kNoFreeze, nullptr,
+                                           kDuringRestore);
+    case C::kMarkHash:          return Row(MarkHash, 1, kNone, kNoQuota, kNoFreeze, nullptr,
+                                           kDuringRestore);
+    case C::kStartScrub:        return Row(StartScrub, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kRotateTokenKey:    return Row(RotateTokenKey, 1, kNone, kNoQuota, kNoFreeze, nullptr,
+                                           kDuringRestore);
+    default:                    return Row(nullptr, 1, kNone, kNoQuota, kNoFreeze);
+  }
+  // clang-format on
+}
+
+// The commands that no mount runs itself. The others are in namespace/operations/operations.h.
+CommandTraits TraitsOfServerCommand(const v1::Command& c) {
+  using enum RoomNeeded;
+  using enum QuotaRule;
+  using enum FreezeRule;
+  using C = v1::Command;
+  // clang-format off
+  switch (c.operation_case()) {
+    case C::kRestore:           return Row(Restore, kRestoreClusterVersion, RoomFor(c.restore()),
+                                           kNoQuota, kNoFreeze, nullptr, kDuringRestore);
+    case C::kLock:              return Row(Lock, 1, RoomFor(c.lock()), kNoQuota, kNoFreeze,
+                                           &c.lock().id());
+    case C::kSetLayout:         return Row(SetLayout, 1, kChangesRows, kNoQuota, kFreeze);
+    case C::kKeepBooks:         return Row(KeepBooks, kBooksClusterVersion, RoomFor(c.keep_books()),
+                                           kNoQuota, kNoFreeze);
+    case C::kTransact:          return Row(Transact, kBooksClusterVersion, RoomFor(c.transact()),
+                                           c.transact().is_expiry() ? kNoQuota : kQuota,
+                                           c.transact().is_expiry() ? kNoFreeze : kFreeze,
+                                           &c.transact().request().id());
+    case C::kSnapshot:          return Row(RunSnapshotCommand, kBooksClusterVersion,
+                                           RoomFor(c.snapshot()), kNoQuota, kNoFreeze);
+    case C::kTreeJob:           return Row(RunTreeJobCommand, kBooksClusterVersion,
+                                           AddsInodes(c.tree_job()) ? kAddsRows : kNone,
+                                           AddsInodes(c.tree_job()) ? kQuota : kNoQuota, kNoFreeze);
+    case C::kCloneFile:         return Row(CloneFile, kBooksClusterVersion, kAddsRows, kQuota,
+                                           kFreeze, &c.clone_file().request().id());
+    case C::kTrash:             return Row(RunTrashCommand, kBooksClusterVersion,
+                                           c.trash().has_set() ? kChangesRows : kNone, kNoQuota,
+                                           kNoFreeze);
+    case C::kCommitAccessTimes: return Row(RunAccessTimes, kSmallFilesClusterVersion, kChangesRows,
+                                           kNoQuota, kNoFreeze, &c.commit_access_times().id());
+
+    // The room for these changes was checked when the session got its delegation. They touch
+    // only delegated inodes, and must never fail (rule L12).
+    case C::kCommitChanges:     return Row(CommitChanges, kDelegationsVersion, kNone, kNoQuota,
+                                           kNoFreeze, &c.commit_changes().id());
+    // A session has one small row for each quota, and without it could not even overwrite a file.
+    case C::kChangeAllowances:  return Row(ChangeAllowances, kBooksClusterVersion, kNone, kNoQuota,
+                                           kNoFreeze);
+
+    // These free room.
+    case C::kCloseSession:      return Row(CloseSession, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kCancelLock:        return Row(CancelLock, 1, kNone, kNoQuota, kNoFreeze,
+                                           &c.cancel_lock().id());
+    case C::kBreakLock:         return Row(BreakLock, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kLayer:             return Row(RunLayerCommand, kBooksClusterVersion, kNone, kNoQuota,
+                                           kNoFreeze);
+    case C::kRemoveOrphan:      return Row(RemoveOrphan, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kFinishTrim:        return Row(FinishTrim, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kRemoveServer:      return Row(RemoveServer, 1, kNone, kNoQuota, kNoFreeze);
+
+    default:                    return TraitsOfClusterCommand(c);
   }
   // clang-format on
 }
@@ -154,6 +202,18 @@ CommandTraits TraitsOf(const v1::Command& command) {
   if (!VisitMountOperation(command, take)) return TraitsOfServerCommand(command);
   if (command.has_extend()) traits.operation.run = ExtendAndPrepare;
   return traits;
+}
+
+const v1::RequestId* RequestIdOf(const v1::Command& command) {
+  return TraitsOf(command).request_id;
+}
+
+bool HasReply(const ReadView& view, const v1::Command& command) {
+  const v1::RequestId* id = RequestIdOf(command);
+  if (id == nullptr || id->session() == 0) return false;
+  const auto reply =
+      LoadRow<v1::ReplyRecord>(view, schema::ReplyKey(SessionId(id->session()), id->sequence()));
+  return reply && *reply;
 }
 
 std::vector<InodeId> InodesChangedBy(const v1::Command& command) {

@@ -1,4 +1,4 @@
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/placement/group_row.h"
 
 namespace cairn {

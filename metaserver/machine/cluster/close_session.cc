@@ -1,10 +1,11 @@
 #include <algorithm>
 #include <vector>
 
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/locks/locked_file.h"
+#include "metaserver/machine/quotas/quota_keeper.h"
 #include "metaserver/machine/rows/add_event.h"
 #include "metaserver/machine/rows/coordination_bug.h"
-#include "metaserver/machine/rows/operations.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/rows/scan_rows.h"

@@ -2,7 +2,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "metaserver/machine/cluster/group_checks.h"
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/placement/plan_groups.h"
 

@@ -2,7 +2,7 @@
 
 #include "common/cluster_version.h"
 #include "common/data_directory.h"
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "namespace/pools.h"
 #include "namespace/times.h"
 

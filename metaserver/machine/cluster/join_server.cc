@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "common/cluster_version.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/rows/add_event.h"
-#include "metaserver/machine/rows/operations.h"
 #include "metaserver/placement/chunkserver_of.h"
 
 namespace cairn {
@@ -14,7 +14,7 @@ namespace cairn {
 namespace {
 
 constexpr size_t kMaxTextBytes = 255;
-constexpr size_t kMaxPathBytes = 4096;
+constexpr size_t kMaxDiskPathBytes = 4096;
 
 Status CheckRequest(const v1::JoinServerCommand& join) {
   if (join.disk_uuid().empty()) {
@@ -27,7 +27,7 @@ Status CheckRequest(const v1::JoinServerCommand& join) {
       return Status(ErrorCode::kTooLarge, "a text field of the join request is too long");
     }
   }
-  if (join.frames().unix_path().size() > kMaxPathBytes) {
+  if (join.frames().unix_path().size() > kMaxDiskPathBytes) {
     return Status(ErrorCode::kTooLarge, "the server's socket path is too long");
   }
   return OkStatus();

@@ -1,8 +1,8 @@
 #include <string>
 #include <utility>
 
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/rows/add_event.h"
-#include "metaserver/machine/rows/operations.h"
 
 namespace cairn {
 namespace {

@@ -1,5 +1,5 @@
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/rows/add_event.h"
-#include "metaserver/machine/rows/operations.h"
 
 namespace cairn {
 namespace {

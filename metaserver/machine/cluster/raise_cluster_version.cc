@@ -1,8 +1,8 @@
 #include <utility>
 
 #include "common/cluster_version.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/rows/add_event.h"
-#include "metaserver/machine/rows/operations.h"
 
 namespace cairn {
 

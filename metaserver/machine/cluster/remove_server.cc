@@ -2,8 +2,8 @@
 #include <utility>
 #include <vector>
 
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/rows/add_event.h"
-#include "metaserver/machine/rows/operations.h"
 #include "metaserver/placement/plan_loss.h"
 #include "namespace/pools.h"
 

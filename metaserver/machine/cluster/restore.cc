@@ -7,15 +7,15 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/machine/cluster/group_checks.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/add_event.h"
-#include "metaserver/machine/rows/operations.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/pools.h"
-#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
 #include "namespace/runs.h"
 
 namespace cairn {
@@ -73,7 +73,8 @@ Status LoadBackupHeader(const v1::RestoreCommand::Load& load, const v1::Time& ti
 
 Status LoadBackupRow(const v1::SnapshotBlock::Row& row, MetadataTransaction& txn) {
   const std::string& key = row.key();
-  const bool bad_disk_row = key.starts_with('u') && row.value().size() != sizeof(uint64_t);
+  const bool bad_disk_row =
+      key.starts_with(schema::kDiskPrefix) && row.value().size() != sizeof(uint64_t);
   // The readers of rows take numbers out of their keys without looking at the length.
   if (!IsWholeKey(key) || !FindRowKind(key)->is_in_backup || bad_disk_row) {
     return Status(ErrorCode::kCorruption, "the backup contains an unexpected metadata row");
@@ -85,7 +86,7 @@ Status LoadBackupRow(const v1::SnapshotBlock::Row& row, MetadataTransaction& txn
       return Status(ErrorCode::kCorruption, "the backup contains a file without a chunk size");
     }
   }
-  if (key.starts_with(kLayerPrefix)) {
+  if (key.starts_with(schema::kLayerPrefix)) {
     v1::LayerRecord layer;
     RETURN_IF_ERROR(ParseRow(key, row.value(), layer));
     if (layer.state() != v1::LayerRecord::TOP && !IsChunkSize(layer.layout().chunk_size())) {
@@ -279,11 +280,6 @@ Status RestoreNotConfirmed() {
   return Status(ErrorCode::kReadOnly,
                 "this cluster is being restored from a backup and is unavailable until you run "
                 "'cairn meta backup confirm'");
-}
-
-bool RunsDuringRestore(const v1::Command& command) {
-  return command.has_restore() || command.has_join_server() || command.has_note_repair() ||
-         command.has_rotate_token_key() || command.has_name_metaserver() || command.has_mark_hash();
 }
 
 Result<v1::Outcome> Restore(const v1::Command& command, MetadataTransaction& txn) {

@@ -1,4 +1,4 @@
-// Which rows a backup holds, and which commands run while one is being restored. Pure.
+// What other code needs to know about the restore of a metadata backup. Pure.
 #pragma once
 
 #include <string>
@@ -20,9 +20,5 @@ std::vector<std::string> ReplacedClusters(const v1::StateRecord& state);
 
 // The answer to a request that has to wait until the restore is confirmed.
 Status RestoreNotConfirmed();
-
-// True for the few commands that change neither files nor placement groups, and for the restore's
-// own.
-bool RunsDuringRestore(const v1::Command& command);
 
 }  // namespace cairn

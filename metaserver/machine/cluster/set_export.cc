@@ -1,6 +1,6 @@
 #include <google/protobuf/util/message_differencer.h>
 
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/cluster/operations.h"
 
 namespace cairn {
 

@@ -2,7 +2,7 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {

@@ -1,5 +1,5 @@
 #include "metaserver/machine/cluster/group_checks.h"
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/placement/group_row.h"
 
 namespace cairn {

@@ -12,11 +12,11 @@
 #include "absl/container/node_hash_map.h"
 #include "common/cluster_version.h"
 #include "common/printable.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/directory_table.h"
 #include "metaserver/machine/usage/incomplete_links.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
 

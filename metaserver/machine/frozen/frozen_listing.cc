@@ -5,6 +5,7 @@
 
 #include "metaserver/machine/frozen/frozen_trees.h"
 #include "metaserver/machine/quotas/quota_status.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 #include "permissions/access.h"
 
@@ -16,13 +17,13 @@ constexpr int kFreezesPerPage = 200;
 // Returns whether the directory lies in `base`, and all from there to its parent grant `mask`.
 bool IsVisibleFrom(const ReadView& view, InodeId directory, InodeId base, const v1::Caller& caller,
                    uint32_t mask) {
-  for (auto at = LoadDirectory(view, directory); directory != base;) {
-    if (!at || directory == kRootInode) return false;
-    directory = InodeId(at->parent());
-    at = LoadDirectory(view, directory);
-    if (!at || !CheckAccess(at->attributes(), caller, mask).ok()) return false;
+  if (directory == base) return true;
+  for (AncestorWalk at(view, directory); const auto record = at.LoadDirectory(); at.Up()) {
+    if (at.id() != directory && !CheckAccess(record->attributes(), caller, mask).ok()) break;
+    if (at.id() == base) return true;
+    if (at.id() == kRootInode) break;
   }
-  return true;
+  return false;
 }
 
 }  // namespace

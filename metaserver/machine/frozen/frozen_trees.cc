@@ -7,7 +7,7 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/machine/rows/name_rows.h"
-#include "namespace/operations/operations.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -20,11 +20,9 @@ Status FrozenError() {
 // Adds the tops at and above the directory, as far as they are not `seen`.
 Status AddTopsAbove(const ReadView& view, InodeId directory, std::set<InodeId>& seen,
                     std::vector<InodeId>& tops) {
-  for (InodeId at = directory; at != InodeId() && seen.insert(at).second;) {
-    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(at)));
-    if (!record) break;
-    if (record->attributes().frozen_top() != 0) tops.push_back(at);
-    at = at == kRootInode ? InodeId() : InodeId(record->parent());
+  for (AncestorWalk at(view, directory, &seen); at; at.Up()) {
+    ASSIGN_OR_RETURN(const auto record, at.FindInode());
+    if (record && record->attributes().frozen_top() != 0) tops.push_back(at.id());
   }
   return OkStatus();
 }
@@ -37,15 +35,6 @@ bool HasFrozenTrees(const ReadView& view) {
 Status CheckInNoFrozenTree(const ReadView& view, const v1::InodeRecord& inode) {
   ASSIGN_OR_RETURN(const std::vector<InodeId> tops, FindFrozenTops(view, inode));
   return tops.empty() ? OkStatus() : FrozenError();
-}
-
-// A batch of a mount has only delegated inodes, and must never fail (rule L12). The other commands
-// only tidy up after changes from before the freeze.
-bool IsChangeByUser(const v1::Command& command) {
-  if (command.has_transact()) return !command.transact().is_expiry();
-  if (command.has_end_extend() || command.has_release_orphan()) return false;
-  return command.has_set_layout() || command.has_clone_file() ||
-         VisitMountOperation(command, [](const Operation&, const auto&) {});
 }
 
 Status CheckInodeChange(const InodeChange& change, const ChangeSet& changes, const ReadView& view,
@@ -99,7 +88,7 @@ void ShowFrozenTop(const ReadView& view, v1::InodeRecord& directory) {
 
 Status CheckNothingFrozenChanges(const v1::Command& command, const ChangeSet& changes,
                                  const MetadataTransaction& txn) {
-  if (txn.state().books().frozen_count() == 0 || !IsChangeByUser(command)) return OkStatus();
+  if (txn.state().books().frozen_count() == 0) return OkStatus();
   // The lost write is older than the freeze.
   if (command.set_attributes().has_mark_incomplete() &&
       txn.state().cluster_version() >= kSharedHostsClusterVersion)

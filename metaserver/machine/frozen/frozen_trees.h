@@ -19,7 +19,7 @@ Status CheckNotFrozen(const MetadataTransaction& txn, const v1::InodeRecord& ino
 // Puts the nearest top into the attributes of a directory that is about to be told to a mount.
 void ShowFrozenTop(const ReadView& view, v1::InodeRecord& directory);
 
-// Returns kPermission if a user's command has changed, or begun to write, what is frozen. The top
+// Returns kPermission if the command has changed, or begun to write, what is frozen. The top
 // of a tree may be renamed.
 Status CheckNothingFrozenChanges(const v1::Command& command, const ChangeSet& changes,
                                  const MetadataTransaction& txn);

@@ -10,6 +10,7 @@
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "metaserver/machine/snapshots/past_view.h"
 #include "metaserver/machine/trash/open_databases.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -54,12 +55,9 @@ void AddEnclosingPostgres(const ReadView& view, const v1::TreeJobOrder& order,
   const auto file = LoadRegularFile(PastView(view), InodeId(order.inode()));
   if (file && (order.name().ends_with(".conf") || !HasWholePages(file->attributes().size())))
     return;
-  for (auto at = LoadDirectory(view, InodeId(order.directory())); at;
-       at = LoadDirectory(view, InodeId(at->parent()))) {
-    const InodeId directory(at->attributes().inode());
-    const InodeId version = ChildOrNone(view, directory, kPostgresVersionFile);
+  for (AncestorWalk at(view, InodeId(order.directory())); at && at.LoadDirectory(); at.Up()) {
+    const InodeId version = ChildOrNone(view, at.id(), kPostgresVersionFile);
     if (LoadRegularFile(view, version)) databases.push_back(version);
-    if (directory == kRootInode) break;
   }
 }
 
@@ -134,7 +132,9 @@ Result<std::vector<InodeId>> FindDatabasesOfOrder(const ReadView& view,
 void NoteEndangeredDatabase(const SourceEntry& entry, InodeId live_directory,
                             const v1::TreeJobRecord& job, MetadataTransaction& txn) {
   if (!IsRegularFile(entry.inode)) return;
-  const auto note = [&](InodeId live) { txn.PutNumber(LinkedCopyKey(job.id(), live), live.value); };
+  const auto note = [&](InodeId live) {
+    txn.PutNumber(schema::LinkedCopyKey(job.id(), live), live.value);
+  };
   const uint64_t size_bytes = entry.inode.attributes().size();
   if (HasWholePages(size_bytes)) {
     const InodeId live = ChildOrNone(txn, live_directory, entry.name);
@@ -162,7 +162,7 @@ Result<std::vector<InodeId>> FindEndangeredDatabases(const ReadView& view,
     ASSIGN_OR_RETURN(databases, FindDatabasesOfOrder(view, job.order()));
   }
   if (!step.is_in_place()) return databases;
-  const std::string prefix = LinkedCopyPrefix(job.id());
+  const std::string prefix = schema::LinkedCopyPrefix(job.id());
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
     const InodeId inode(schema::KeyNumber(key.substr(prefix.size())));
     if (!IsInSnapshot(inode)) databases.push_back(inode);

@@ -34,7 +34,7 @@ void NoteUnfilled(const v1::InodeRecord& directory, const SourceEntry& source,
   v1::UnfilledDirectory unfilled;
   unfilled.set_inode(directory.attributes().inode());
   unfilled.set_place(source.place);
-  txn.Put(UnfilledDirectoryKey(job.id(), job.tail()), unfilled);
+  txn.Put(schema::UnfilledDirectoryKey(job.id(), job.tail()), unfilled);
   job.set_tail(job.tail() + 1);
 }
 
@@ -54,7 +54,7 @@ class TreeGrowth {
 
  private:
   Status FillFirst(size_t most) {
-    std::string key = UnfilledDirectoryKey(job_.id(), job_.head());
+    std::string key = schema::UnfilledDirectoryKey(job_.id(), job_.head());
     ASSIGN_OR_RETURN(auto unfilled, LoadRow<v1::UnfilledDirectory>(txn_, key));
     if (!unfilled) return {ErrorCode::kCorruption, "a directory of the job is missing"};
     const InodeId directory(unfilled->inode());
@@ -108,7 +108,7 @@ class TreeGrowth {
     if (replaced_ != InodeId()) NoteEndangeredDatabase(entry, replaced_, job_, txn_);
     std::string link_key;
     if (!IsDirectory(entry.inode) && entry.inode.attributes().links() > 1) {
-      link_key = LinkedCopyKey(job_.id(), InodeId(entry.inode.attributes().inode()));
+      link_key = schema::LinkedCopyKey(job_.id(), InodeId(entry.inode.attributes().inode()));
       ASSIGN_OR_RETURN(const auto known, txn_.Get(link_key));
       if (known && known->size() == sizeof(uint64_t)) {
         return AddName(directory, entry.name, InodeId(schema::KeyNumber(*known)));
@@ -245,15 +245,16 @@ Result<size_t> EmptyHiddenDirectory(size_t most, const v1::Command& command, v1:
 
 // Returns true if no such row is left.
 Result<bool> EraseLinkedCopies(size_t most, v1::TreeJobRecord& job, MetadataTransaction& txn) {
-  const std::string prefix = LinkedCopyPrefix(job.id());
+  const std::string prefix = schema::LinkedCopyPrefix(job.id());
   std::vector<InodeId> sources;
   const auto add = [&](std::string_view key, std::string_view) {
     sources.emplace_back(schema::KeyNumber(key.substr(prefix.size())));
     return sources.size() < most;
   };
-  RETURN_IF_ERROR(txn.Scan(prefix, LinkedCopyKey(job.id(), InodeId(job.first_link())), add));
+  RETURN_IF_ERROR(
+      txn.Scan(prefix, schema::LinkedCopyKey(job.id(), InodeId(job.first_link())), add));
   for (const InodeId source : sources) {
-    txn.Erase(LinkedCopyKey(job.id(), source));
+    txn.Erase(schema::LinkedCopyKey(job.id(), source));
     job.set_first_link(source.value);
   }
   return sources.size() < most;
@@ -305,7 +306,7 @@ Result<bool> ShrinkHiddenTree(size_t most, const v1::Command& command, v1::TreeJ
     work += done;
   }
   for (; work < most && job.head() < job.tail(); ++work) {
-    txn.Erase(UnfilledDirectoryKey(job.id(), job.head()));
+    txn.Erase(schema::UnfilledDirectoryKey(job.id(), job.head()));
     job.set_head(job.head() + 1);
   }
   if (work >= most) return false;

@@ -14,6 +14,7 @@
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "namespace/names.h"
 #include "namespace/operations/new_entry.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/times.h"
 #include "permissions/access.h"
@@ -60,7 +61,7 @@ Status MoveEntriesAside(const v1::InodeRecord& directory, const v1::Time& now,
 // A file that can be seen must have no hidden name, unless the steps are recalled.
 Result<bool> MayAppearInParts(const v1::TreeJobRecord& job, const ReadView& view) {
   bool may = !job.order().replaces();
-  const std::string prefix = LinkedCopyPrefix(job.id());
+  const std::string prefix = schema::LinkedCopyPrefix(job.id());
   RETURN_IF_ERROR(
       view.Scan(prefix, prefix, [&](std::string_view, std::string_view) { return may = false; }));
   return may;
@@ -174,10 +175,9 @@ InodeId LiveTargetOf(const ReadView& view, const v1::TreeJobOrder& order) {
 Result<InodeId> FindLiveCounterpart(const ReadView& view, const v1::TreeJobRecord& job,
                                     InodeId hidden) {
   std::vector<std::string> path;
-  while (hidden.value != job.top()) {
-    ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(view, hidden));
+  for (AncestorWalk at(view, hidden); at.id().value != job.top(); at.Up()) {
+    ASSIGN_OR_RETURN(const v1::InodeRecord directory, at.LoadDirectory());
     path.push_back(directory.name());
-    hidden = InodeId(directory.parent());
   }
   InodeId live = LiveTargetOf(view, job.order());
   for (; !path.empty(); path.pop_back()) {

@@ -16,6 +16,7 @@
 #include "metaserver/machine/queues/jobs.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/past_view.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
@@ -196,11 +197,11 @@ bool CanKeepUnnoticed(const ReadView& view, const v1::TreeJobOrder& order, Inode
   const InodeId top = LiveTargetOf(view, order);
   if (!LiesInTree(view, directory, top).value_or(false)) return false;
   std::vector<v1::InodeRecord> way;
-  for (InodeId at = directory;; at = InodeId(way.back().parent())) {
-    Result<v1::InodeRecord> live = LoadDirectory(view, at);
+  for (AncestorWalk at(view, directory);; at.Up()) {
+    Result<v1::InodeRecord> live = at.LoadDirectory();
     if (!live || !IsOwner(live->attributes(), order.caller()) || !CheckNotFrozen(view, *live).ok())
       return false;
-    if (at == top) break;
+    if (at.id() == top) break;
     way.push_back(*std::move(live));
   }
   const PastView past(view);

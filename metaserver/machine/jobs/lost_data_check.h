@@ -4,7 +4,7 @@
 #include <map>
 
 #include "common/cluster_version.h"
-#include "metaserver/runtime/file_groups.h"
+#include "metaserver/placement/file_groups.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 #include "namespace/rows/transaction.h"

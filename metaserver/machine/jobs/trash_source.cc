@@ -213,7 +213,7 @@ void TrashSource::NoteCopy(const SourceEntry& entry, InodeId copy, MetadataTrans
   std::optional<v1::TrashedInode> kept = FindTrashedInode(txn, InodeId(attributes.inode()));
   if (!kept || !kept->has_inode()) return;
   kept->set_restored_as(copy.value);
-  txn.Put(TrashedInodeKey(InodeId(attributes.inode())), *kept);
+  txn.Put(schema::TrashedInodeKey(InodeId(attributes.inode())), *kept);
 }
 
 bool TrashSource::IsLinkedAgain(InodeId parent, std::string_view name,

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "common/printable.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/jobs/directory_settings.h"
 #include "metaserver/machine/jobs/hidden_tree.h"
 #include "metaserver/machine/jobs/job_target.h"
@@ -16,6 +15,7 @@
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/snapshot_ids.h"
 #include "permissions/access.h"
 

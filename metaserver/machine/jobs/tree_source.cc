@@ -10,6 +10,7 @@
 #include "metaserver/machine/snapshots/kept_settings.h"
 #include "metaserver/machine/snapshots/past_view.h"
 #include "metaserver/machine/transactions/lives.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
 
@@ -92,12 +93,11 @@ class InodeSource final : public TreeSource {
 
   // Returns whether the directory still has the same path.
   bool IsInPlace(InodeId past) const {
-    while (past != top_) {
-      const auto then = LoadDirectory(view_, past);
-      const auto now = LoadDirectory(view_, LiveInodeOf(past));
+    for (AncestorWalk at(view_, past); at.id() != top_; at.Up()) {
+      const auto then = at.LoadDirectory();
+      const auto now = LoadDirectory(view_, LiveInodeOf(at.id()));
       if (!then || !now || then->name() != now->name()) return false;
-      past = InodeId(then->parent());
-      if (LiveInodeOf(past).value != now->parent()) return false;
+      if (LiveInodeOf(InodeId(then->parent())).value != now->parent()) return false;
     }
     if (order_.name().empty()) return true;
     const auto target = LoadEntry(view_, InodeId(order_.directory()), order_.name());

@@ -112,7 +112,7 @@ Status EraseTopLayerRow(const v1::InodeRecord& file, MetadataTransaction& txn) {
   const InodeId top(file.file().layers().top());
   if (top == InodeId()) return OkStatus();
   ASSIGN_OR_RETURN(const std::optional<v1::LayerRecord> layer, FindLayer(txn, top));
-  if (layer && layer->state() == v1::LayerRecord::TOP) txn.Erase(LayerKey(top));
+  if (layer && layer->state() == v1::LayerRecord::TOP) txn.Erase(schema::LayerKey(top));
   return OkStatus();
 }
 

@@ -48,7 +48,7 @@ Status FreezeTopLayer(v1::InodeRecord& file, MetadataTransaction& txn);
 // Returns whether a living session has said that it writes. A recall does not end that.
 Result<bool> HasWriter(const ReadView& view, InodeId file);
 
-// The bookkeeper calls this last for each change of a regular file. It applies new cuts to the
+// This is the last observer of each change of a regular file. It applies new cuts to the
 // base, and keeps the file among the users of that.
 Status FollowLayers(const v1::InodeRecord* stored, v1::InodeRecord* next, MetadataTransaction& txn);
 

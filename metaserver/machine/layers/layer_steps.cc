@@ -104,8 +104,8 @@ Status ChangeFileLayers(const v1::InodeRecord& stored, const v1::FileLayers& lay
 }
 
 Status EraseLayer(InodeId id, const v1::LayerRecord& layer, MetadataTransaction& txn) {
-  txn.Erase(LayerKey(id));
-  txn.Erase(LayerMarkKey(id));
+  txn.Erase(schema::LayerKey(id));
+  txn.Erase(schema::LayerMarkKey(id));
   return RemoveLayerUser(InodeId(layer.below()), {LayerUser::Kind::kLayer, id}, txn);
 }
 
@@ -249,7 +249,7 @@ Status RunStepOfLayer(const LayerStep& step, MetadataTransaction& txn) {
     case StepKind::THAW:
       return ThawLayer(id, plan.layer, txn);
     default:
-      txn.Erase(LayerMarkKey(id));
+      txn.Erase(schema::LayerMarkKey(id));
       return OkStatus();
   }
 }

@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "metaserver/machine/locks/locked_file.h"
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/locks/operations.h"
 
 namespace cairn {
 

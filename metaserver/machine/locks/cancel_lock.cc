@@ -2,9 +2,9 @@
 #include <optional>
 #include <vector>
 
-#include "metaserver/machine/apply/replies.h"
 #include "metaserver/machine/locks/locked_file.h"
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/locks/operations.h"
+#include "metaserver/machine/rows/replies.h"
 
 namespace cairn {
 

@@ -6,7 +6,7 @@
 #include "common/database_files.h"
 #include "metaserver/machine/locks/lock_cycle.h"
 #include "metaserver/machine/locks/locked_file.h"
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/locks/operations.h"
 
 namespace cairn {
 

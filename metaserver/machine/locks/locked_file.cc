@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/rows/replies.h"
 
 namespace cairn {
 

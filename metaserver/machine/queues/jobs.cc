@@ -12,7 +12,7 @@
 #include "metaserver/machine/rows/coordination_bug.h"
 #include "metaserver/machine/rows/name_rows.h"
 #include "metaserver/machine/rows/timers.h"
-#include "metaserver/machine/transactions/request_check.h"
+#include "namespace/names.h"
 
 namespace cairn {
 namespace {

@@ -32,20 +32,20 @@ Result<v1::QueueRecord> LoadQueue(const ReadView& view, InodeId directory) {
 
 Result<v1::QueueStatus> DescribeQueue(const ReadView& view, InodeId directory,
                                       const v1::Time& now) {
-  using Job = v1::JobRecord;
   ASSIGN_OR_RETURN(const v1::QueueRecord queue, LoadQueue(view, directory));
   ASSIGN_OR_RETURN(const uint64_t dead_letters, CountDeadLetters(view, directory));
   v1::QueueStatus status;
   status.set_inode(directory.value);
   *status.mutable_settings() = queue.settings();
-  status.set_ready(CountJobs(queue, Job::READY));
-  status.set_taken(CountJobs(queue, Job::TAKEN) + CountJobs(queue, Job::LOCKED));
-  status.set_delayed(CountJobs(queue, Job::DELAYED));
-  status.set_writing(CountJobs(queue, Job::WRITING));
-  status.set_dead(CountJobs(queue, Job::DEAD) + dead_letters);
-  status.set_ignored(CountJobs(queue, Job::IGNORED));
+  status.set_ready(CountJobs(queue, v1::JobRecord::READY));
+  status.set_taken(CountJobs(queue, v1::JobRecord::TAKEN) +
+                   CountJobs(queue, v1::JobRecord::LOCKED));
+  status.set_delayed(CountJobs(queue, v1::JobRecord::DELAYED));
+  status.set_writing(CountJobs(queue, v1::JobRecord::WRITING));
+  status.set_dead(CountJobs(queue, v1::JobRecord::DEAD) + dead_letters);
+  status.set_ignored(CountJobs(queue, v1::JobRecord::IGNORED));
   ASSIGN_OR_RETURN(const InodeId next, FindNextJob(view, directory, queue));
-  if (const std::optional<Job> job = FindJob(view, next)) {
+  if (const std::optional<v1::JobRecord> job = FindJob(view, next)) {
     const uint64_t now_ms = std::max(MillisecondsAfter(now), job->since_ms());
     status.set_oldest_seconds(static_cast<double>(now_ms - job->since_ms()) / 1000);
   }

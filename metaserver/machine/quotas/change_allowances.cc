@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "metaserver/machine/quotas/quota_keeper.h"
 #include "metaserver/machine/quotas/standing.h"
-#include "metaserver/machine/rows/operations.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {

@@ -6,23 +6,11 @@
 #include <map>
 #include <utility>
 
-#include "metaserver/machine/jobs/tree_job_steps.h"
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/quotas/standing.h"
-#include "namespace/operations/new_entry.h"
 
 namespace cairn {
 namespace {
-
-// No program has been told yet that such a command has succeeded.
-bool MayRefuseForQuota(const v1::Command& command) {
-  if (command.has_transact()) return !command.transact().is_expiry();
-  if (command.has_tree_job()) return AddsInodes(command.tree_job());
-  if (command.has_clone_file()) return true;
-  const v1::SetAttributesRequest& set = command.set_attributes();
-  return MakesInode(command) || command.has_link() || command.has_rename() || set.has_uid() ||
-         set.has_gid();
-}
 
 // A restore in place checks its result. A hidden directory has a quota only if it comes from the
 // trash, and may have exceeded it before.
@@ -68,7 +56,7 @@ void QuotaKeeper::Follow(const ChangeSet& changes) {
     if (!change.before) continue;
     if (S_ISDIR(change.before->mode)) {
       FollowDirectory(change.inode, change.before->parent, change.after);
-    } else if (change.after && change.after->links > 1 && MayRefuseForQuota(command_)) {
+    } else if (change.after && change.after->links > 1 && may_refuse_) {
       CheckFurtherName(changes, change.inode, change.before->parent);
     }
   }
@@ -134,7 +122,7 @@ void QuotaKeeper::FollowUse(QuotaId quota, const Amount& added) {
     if (ExplainsRefusal(command_) && room.code() == ErrorCode::kQuotaExceeded) {
       room = JobExceedsQuota(txn_, *standing, part, standing->used.*part, command_.time());
     }
-    if (MayRefuseForQuota(command_)) {
+    if (may_refuse_) {
       if (room.code() == ErrorCode::kBusy) news_.add_contended(quota.value);
       Refuse(std::move(room));
     } else if (part == &Room::inodes && room.code() == ErrorCode::kQuotaExceeded) {

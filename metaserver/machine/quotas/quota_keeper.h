@@ -4,6 +4,7 @@
 #include "cairn/v1/command.pb.h"
 #include "metaserver/machine/quotas/standing.h"
 #include "metaserver/machine/usage/sums.h"
+#include "namespace/operations/operation.h"
 #include "namespace/quota_id.h"
 #include "namespace/rows/transaction.h"
 
@@ -12,8 +13,8 @@ namespace cairn {
 // It does nothing in a cluster without quotas. Thread-compatible. Its arguments must outlive it.
 class QuotaKeeper {
  public:
-  QuotaKeeper(MetadataTransaction& txn, const v1::Command& command)
-      : txn_(txn), command_(command) {}
+  QuotaKeeper(MetadataTransaction& txn, const v1::Command& command, QuotaRule rule)
+      : txn_(txn), command_(command), may_refuse_(rule == QuotaRule::kQuota) {}
 
   void Follow(const ChangeSet& changes);
   // `added` is what the command has added to the sums, which show it by now.
@@ -31,6 +32,7 @@ class QuotaKeeper {
 
   MetadataTransaction& txn_;
   const v1::Command& command_;
+  const bool may_refuse_;
   Status refusal_;
   v1::QuotaNews news_;
 };
@@ -40,5 +42,11 @@ void BeginQuotaEpoch(MetadataTransaction& txn);
 void EraseQuota(QuotaId quota, MetadataTransaction& txn);
 // Begins or ends grace periods according to the usage, and stores any change.
 void StoreGraces(Standing standing, const v1::Time& now, MetadataTransaction& txn);
+
+// The commands, in set_quota.cc and change_allowances.cc.
+Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& txn);
+// If allowances are in the way, it changes nothing, and its outcome has kBusy and names them.
+Result<v1::Outcome> ChangeAllowances(const v1::Command& command, MetadataTransaction& txn);
+Status EraseAllowances(SessionId session, MetadataTransaction& txn);
 
 }  // namespace cairn

@@ -5,7 +5,8 @@
 #include <vector>
 
 #include "common/printable.h"
-#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/usage/readiness.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "permissions/access.h"
@@ -53,16 +54,15 @@ Result<std::set<QuotaId>> OwnersAskedFor(const v1::GetQuotasRequest& request, bo
 }
 
 // The nearest of `tops` and all above it become "...".
-std::string QuotaDirectoryPath(const ReadView& view, InodeId at, const std::set<InodeId>& tops) {
+std::string QuotaDirectoryPath(const ReadView& view, InodeId id, const std::set<InodeId>& tops) {
   std::string path;
-  while (at != kRootInode) {
-    const Result<v1::InodeRecord> directory = LoadDirectory(view, at);
-    if (!directory || tops.contains(at) || path.size() > kMostSubjectPathBytes) {
+  for (AncestorWalk at(view, id); at.id() != kRootInode; at.Up()) {
+    const Result<v1::InodeRecord> directory = at.LoadDirectory();
+    if (!directory || tops.contains(at.id()) || path.size() > kMostSubjectPathBytes) {
       path.insert(0, "...");
       break;
     }
     path.insert(0, "/" + directory->name());
-    at = InodeId(directory->parent());
   }
   return path.empty() ? "/" : Printable(path);
 }

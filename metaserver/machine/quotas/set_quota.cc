@@ -3,11 +3,10 @@
 
 #include "common/cluster_version.h"
 #include "common/units.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/quotas/quota_keeper.h"
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/quotas/standing.h"
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/usage/readiness.h"
 
 namespace cairn {
 namespace {

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 
@@ -132,13 +133,12 @@ Result<std::vector<QuotaAbove>> FindQuotasAbove(const ReadView& view, InodeId di
   std::vector<QuotaAbove> found;
   if (state.books().quotas().count() == 0) return found;
   // Only damaged rows could make a way longer than there are inodes.
-  for (uint32_t levels = 0; directory != InodeId() && levels <= state.inode_count(); ++levels) {
-    const QuotaId quota = QuotaId::OfDirectory(directory);
+  uint32_t levels = 0;
+  for (AncestorWalk at(view, directory); at && levels <= state.inode_count(); at.Up(), ++levels) {
+    const QuotaId quota = QuotaId::OfDirectory(at.id());
     ASSIGN_OR_RETURN(const auto row, view.Get(schema::QuotaKey(quota)));
     if (row) found.push_back({quota, levels});
-    if (directory == kRootInode) break;
-    ASSIGN_OR_RETURN(const auto inode, LoadRow<v1::InodeRecord>(view, schema::InodeKey(directory)));
-    directory = InodeId(inode ? inode->parent() : 0);
+    if (at.id() != kRootInode) RETURN_IF_ERROR(at.FindInode());
   }
   return found;
 }

@@ -7,6 +7,7 @@
 #include "absl/container/node_hash_map.h"
 #include "cairn/v1/records.pb.h"
 #include "common/ids.h"
+#include "namespace/rows/change_set.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -16,14 +17,17 @@ class DirectoryTable {
  public:
   explicit DirectoryTable(const ReadView& view) : view_(view) {}
 
-  // Returns null if there is no such directory. The pointer is valid until Forget().
+  // Returns null if there is no such directory. The pointer is valid until Invalidate().
   const v1::FeedDirectory* Find(InodeId directory) {
     const auto [known, is_new] = directories_.try_emplace(directory);
     if (is_new) known->second = Load(directory);
     return known->second ? &*known->second : nullptr;
   }
-  // Its place, its name or its rights have changed.
-  void Forget(InodeId directory) { directories_.erase(directory); }
+  // Drops the directories whose parent, name or permissions may have changed.
+  void Invalidate(const ChangeSet& changes) {
+    for (const NameChange& name : changes.removed_names) directories_.erase(name.inode);
+    for (const InodeEvent& event : changes.events) directories_.erase(event.inode);
+  }
 
  private:
   std::optional<v1::FeedDirectory> Load(InodeId directory) const {

@@ -4,23 +4,17 @@
 #include <utility>
 
 #include "metaserver/machine/rows/snapshot_bug.h"
-#include "namespace/rows/row_kinds.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {
 
 constexpr size_t kUserKindBytes = sizeof(uint32_t);
 
-std::string LayerUserPrefix(InodeId layer) {
-  return std::string(kLayerUserPrefix) + schema::NumberValue(layer.value);
-}
-
 }  // namespace
 
 std::string LayerUserKey(InodeId layer, const LayerUser& user) {
-  const std::string kind = schema::NumberValue(static_cast<uint32_t>(user.kind));
-  return LayerUserPrefix(layer) + kind.substr(kUserKindBytes) + schema::NumberValue(user.id.value) +
-         schema::NumberValue(user.serial);
+  return schema::LayerUserKey(layer, static_cast<uint32_t>(user.kind), user.id, user.serial);
 }
 
 std::pair<InodeId, LayerUser> ParseLayerUserKey(std::string_view key) {
@@ -32,16 +26,8 @@ std::pair<InodeId, LayerUser> ParseLayerUserKey(std::string_view key) {
            schema::KeyNumber(key.substr(kUserKindBytes + sizeof(uint64_t)))}};
 }
 
-std::string LayerKey(InodeId layer) {
-  return std::string(kLayerPrefix) + schema::NumberValue(layer.value);
-}
-
-std::string LayerMarkKey(InodeId layer) {
-  return std::string(kLayerMarkPrefix) + schema::NumberValue(layer.value);
-}
-
 Result<std::optional<v1::LayerRecord>> FindLayer(const ReadView& view, InodeId layer) {
-  return LoadRow<v1::LayerRecord>(view, LayerKey(layer));
+  return LoadRow<v1::LayerRecord>(view, schema::LayerKey(layer));
 }
 
 Result<v1::LayerRecord> LoadLayer(const ReadView& view, InodeId layer) {
@@ -59,7 +45,7 @@ Result<std::vector<LayerUser>> FindLayerUsers(const ReadView& view, InodeId laye
   ASSIGN_OR_RETURN(const std::optional<v1::LayerRecord> record, FindLayer(view, layer));
   const uint64_t wanted = record ? std::min<uint64_t>(most, record->users()) : 0;
   if (wanted == 0) return users;
-  const std::string prefix = LayerUserPrefix(layer);
+  const std::string prefix = schema::LayerUserPrefix(layer);
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
     if (IsWholeKey(key)) users.push_back(ParseLayerUserKey(key).second);
     return users.size() < wanted;
@@ -69,11 +55,11 @@ Result<std::vector<LayerUser>> FindLayerUsers(const ReadView& view, InodeId laye
 
 void StoreLayer(InodeId layer, v1::LayerRecord& record, MetadataTransaction& txn) {
   record.set_version(record.version() + 1);
-  txn.Put(LayerKey(layer), record);
+  txn.Put(schema::LayerKey(layer), record);
 }
 
 void MarkLayer(InodeId layer, MetadataTransaction& txn) {
-  txn.PutBytes(LayerMarkKey(layer), "");
+  txn.PutBytes(schema::LayerMarkKey(layer), "");
 }
 
 void AwaitTokens(v1::LayerRecord& record, const MetadataTransaction& txn) {

@@ -1,8 +1,5 @@
 // The rows of layers, and who uses each (decision 0049). Pure.
-//
-//   Y <layer:8>                               LayerRecord
-//   y <layer:8> <kind:4> <id:8> <serial:8>    empty: a user of a frozen layer
-//   z <layer:8>                               empty: the collector has to look at the layer
+// A layer has the number of the inode that it began with, or one from the same counter.
 #pragma once
 
 #include <optional>
@@ -16,12 +13,6 @@
 
 namespace cairn {
 
-inline constexpr std::string_view kLayerPrefix = "Y";
-inline constexpr std::string_view kLayerMarkPrefix = "z";
-// A layer has the number of the inode that it began with, or one from the same counter.
-std::string LayerKey(InodeId layer);
-std::string LayerMarkKey(InodeId layer);
-
 struct LayerUser {
   // The numbers are stored.
   enum class Kind : uint32_t { kNone = 0, kLayer = 1, kFile = 2, kSnapshot = 3, kTrash = 4 };
@@ -30,7 +21,6 @@ struct LayerUser {
   uint64_t serial = 0;  // It tells the kept rows of one file apart. A saved row has its `until`.
 };
 
-inline constexpr std::string_view kLayerUserPrefix = "y";
 std::string LayerUserKey(InodeId layer, const LayerUser& user);
 // REQUIRES: the key is whole.
 std::pair<InodeId, LayerUser> ParseLayerUserKey(std::string_view key);

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/leader/access/export_scope.h"
 #include "namespace/operations/parents.h"
 
 namespace cairn {
@@ -56,7 +55,7 @@ std::vector<InodeName> FindNameRows(const ReadView& view, InodeId inode, size_t 
 Result<std::vector<InodeId>> FindAllParents(const ReadView& view, const v1::InodeRecord& file) {
   std::vector<InodeId> parents{InodeId(file.parent())};
   for (const uint64_t parent : file.other_parents()) parents.emplace_back(parent);
-  if (LinkCache::ListsAllParents(file)) return parents;
+  if (ListsAllParents(file)) return parents;
   const InodeId inode(file.attributes().inode());
   const std::string prefix = schema::NamePrefix(inode);
   for (InodeId from(1); from != InodeId();) {

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "namespace/operations/parents.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "permissions/access.h"
 #include "permissions/xattr_rules.h"
@@ -15,18 +17,16 @@ namespace cairn {
 Result<bool> Reach::MaySearch(uint64_t directory) {
   std::vector<uint64_t> below;
   bool may = false;
-  for (uint64_t at = directory; at != 0;) {
-    const auto [known, fresh] = searches_.try_emplace(at, false);
+  for (AncestorWalk at(view_, InodeId{directory}); at; at.Up()) {
+    const auto [known, fresh] = searches_.try_emplace(at.id().value, false);
     if (!fresh) {
       may = known->second;
       break;
     }
-    below.push_back(at);
-    ASSIGN_OR_RETURN(const auto record,
-                     LoadRow<v1::InodeRecord>(view_, schema::InodeKey(InodeId(at))));
+    below.push_back(at.id().value);
+    ASSIGN_OR_RETURN(const auto record, at.FindInode());
     if (!record || !CheckAccess(record->attributes(), caller_, kMayExecute).ok()) break;
-    may = at == kRootInode.value;
-    at = may ? 0 : record->parent();
+    may = at.id() == kRootInode;
   }
   for (const uint64_t each : below) searches_[each] = may;
   return may;
@@ -37,8 +37,7 @@ Result<bool> Reach::Contains(const v1::InodeRecord& inode) {
   if (inode.attributes().inode() == kRootInode.value) return true;
   // Without a name it is only where it may get one.
   if (links == 0) return false;
-  const auto known = static_cast<uint64_t>(inode.other_parents_size()) + (inode.parent() != 0);
-  if (!IsDirectory(inode) && known < links) return true;
+  if (!ListsAllParents(inode)) return true;
   ASSIGN_OR_RETURN(bool reached, MaySearch(inode.parent()));
   for (int i = 0; i < inode.other_parents_size() && !reached; ++i) {
     ASSIGN_OR_RETURN(reached, MaySearch(inode.other_parents(i)));

@@ -5,62 +5,31 @@
 #include <utility>
 
 #include "common/printable.h"
-#include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/name_rows.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
-namespace {
-
-std::string DirectoryAndEra(InodeId directory, uint64_t era) {
-  return schema::NumberValue(directory.value) + schema::NumberValue(era);
-}
-
-}  // namespace
-
-std::string SnapshotPrefix(InodeId directory) {
-  return std::string(kSnapshotPrefix) + schema::NumberValue(directory.value);
-}
-
-std::string SnapshotKey(InodeId directory, uint64_t era) {
-  return std::string(kSnapshotPrefix) + DirectoryAndEra(directory, era);
-}
-
-std::string SnapshotSlotKey(uint32_t slot) {
-  return "m" + schema::NumberValue(slot).substr(sizeof(uint32_t));
-}
-
-std::string UnsettledSnapshotKey(InodeId directory, uint64_t era) {
-  return std::string(kUnsettledSnapshotPrefix) + DirectoryAndEra(directory, era);
-}
-
-std::string ScheduleKey(InodeId directory) {
-  return std::string(kSchedulePrefix) + schema::NumberValue(directory.value);
-}
 
 // No name has a byte 0, so saved rows are in the order of their live keys.
 std::string SavedRowPrefix(std::string_view key) {
-  return std::string("h").append(key).append(1, '\0');
+  return schema::HistoryPrefix(key, 0);
 }
 
 std::string SavedRowKey(std::string_view key, uint64_t until) {
-  return SavedRowPrefix(key) + schema::NumberValue(until);
-}
-
-std::string SavedRowListPrefix(InodeId directory, uint64_t era) {
-  return "I" + DirectoryAndEra(directory, era);
+  return schema::HistoryKey(key, 0, until);
 }
 
 Result<std::optional<v1::SnapshotRow>> FindSnapshotOfSlot(const ReadView& view, uint32_t slot) {
-  ASSIGN_OR_RETURN(const std::optional<std::string> key, view.Get(SnapshotSlotKey(slot)));
+  ASSIGN_OR_RETURN(const std::optional<std::string> key, view.Get(schema::SnapshotSlotKey(slot)));
   if (!key) return std::nullopt;
   return LoadRow<v1::SnapshotRow>(view, *key);
 }
 
 Result<std::vector<v1::SnapshotRow>> FindSnapshots(const ReadView& view, InodeId directory) {
   std::vector<v1::SnapshotRow> snapshots;
-  const std::string prefix = SnapshotPrefix(directory);
+  const std::string prefix = schema::SnapshotPrefix(directory);
   RETURN_IF_ERROR(ScanRows<v1::SnapshotRow>(view, prefix, prefix, [&](auto, v1::SnapshotRow row) {
     snapshots.push_back(std::move(row));
     return true;
@@ -71,10 +40,11 @@ Result<std::vector<v1::SnapshotRow>> FindSnapshots(const ReadView& view, InodeId
 Result<std::vector<v1::SnapshotRow>> FindUnsettledSnapshots(const ReadView& view, size_t most) {
   std::vector<std::string> keys;
   const auto add = [&](std::string_view key, std::string_view) {
-    keys.push_back(std::string(kSnapshotPrefix).append(key.substr(1)));
+    keys.push_back(std::string(schema::kSnapshotPrefix).append(key.substr(1)));
     return keys.size() < most;
   };
-  RETURN_IF_ERROR(view.Scan(kUnsettledSnapshotPrefix, kUnsettledSnapshotPrefix, add));
+  RETURN_IF_ERROR(
+      view.Scan(schema::kUnsettledSnapshotPrefix, schema::kUnsettledSnapshotPrefix, add));
   std::vector<v1::SnapshotRow> snapshots;
   for (const std::string& key : keys) {
     ASSIGN_OR_RETURN(auto row, LoadRow<v1::SnapshotRow>(view, key));
@@ -86,17 +56,17 @@ Result<std::vector<v1::SnapshotRow>> FindUnsettledSnapshots(const ReadView& view
 
 Result<std::optional<uint64_t>> FindNewestSnapshot(const ReadView& view, const v1::Cover& cover) {
   const InodeId directory(cover.directory());
-  const std::string prefix = SnapshotPrefix(directory);
+  const std::string prefix = schema::SnapshotPrefix(directory);
   std::vector<uint64_t> eras;
   const auto add = [&](std::string_view key, std::string_view) {
     const uint64_t era = schema::KeyNumber(key.substr(prefix.size()));
     if (era < cover.end_era()) eras.push_back(era);
     return era < cover.end_era();
   };
-  RETURN_IF_ERROR(view.Scan(prefix, SnapshotKey(directory, cover.first_era()), add));
+  RETURN_IF_ERROR(view.Scan(prefix, schema::SnapshotKey(directory, cover.first_era()), add));
   for (; !eras.empty(); eras.pop_back()) {
     ASSIGN_OR_RETURN(const auto row,
-                     LoadRow<v1::SnapshotRow>(view, SnapshotKey(directory, eras.back())));
+                     LoadRow<v1::SnapshotRow>(view, schema::SnapshotKey(directory, eras.back())));
     if (row && row->cursor().empty()) return eras.back();
   }
   return std::nullopt;
@@ -131,32 +101,6 @@ Status CheckSnapshotName(std::string_view name) {
   return name.size() > kMaxNameBytes ? refuse("must not exceed 255 bytes") : OkStatus();
 }
 
-// These rows are few, whatever the size of the tree.
-Result<std::vector<InodeId>> FindBusyInodes(const ReadView& view, InodeId directory) {
-  std::vector<InodeId> delegated;
-  std::vector<InodeId> written;
-  RETURN_IF_ERROR(view.Scan(schema::kDelegationPrefix, schema::kDelegationPrefix,
-                            [&](std::string_view key, std::string_view) {
-                              delegated.push_back(schema::ParseDelegationKey(key).second);
-                              return true;
-                            }));
-  RETURN_IF_ERROR(view.Scan(schema::kExtendPrefix, schema::kExtendPrefix,
-                            [&](std::string_view key, std::string_view) {
-                              written.emplace_back(schema::KeyNumber(key.substr(1)));
-                              return true;
-                            }));
-  for (const InodeId file : written) {
-    ASSIGN_OR_RETURN(const bool has_writer, HasWriter(view, file));
-    if (has_writer) delegated.push_back(file);
-  }
-  std::vector<InodeId> busy;
-  for (const InodeId inode : delegated) {
-    ASSIGN_OR_RETURN(const bool lies_in_tree, LiesInTree(view, inode, directory));
-    if (lies_in_tree) busy.push_back(inode);
-  }
-  return busy;
-}
-
 Result<bool> LiesInTree(const ReadView& view, InodeId inode, InodeId directory) {
   if (inode == directory) return true;
   ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
@@ -166,11 +110,10 @@ Result<bool> LiesInTree(const ReadView& view, InodeId inode, InodeId directory) 
     ASSIGN_OR_RETURN(above, FindAllParents(view, *record));
   }
   std::set<InodeId> seen;
-  for (InodeId at : above) {
-    while (at != InodeId() && seen.insert(at).second) {
-      if (at == directory) return true;
-      ASSIGN_OR_RETURN(const auto row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(at)));
-      at = InodeId(row ? row->parent() : 0);
+  for (const InodeId parent : above) {
+    for (AncestorWalk at(view, parent, &seen); at; at.Up()) {
+      if (at.id() == directory) return true;
+      RETURN_IF_ERROR(at.FindInode());
     }
   }
   return false;

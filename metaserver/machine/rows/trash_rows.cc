@@ -3,46 +3,28 @@
 #include <algorithm>
 
 #include "metaserver/machine/rows/timers.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "permissions/access.h"
 
 namespace cairn {
 
-std::string TrashedNameKey(InodeId directory, std::string_view name) {
-  return ("r" + schema::NumberValue(directory.value)).append(name);
-}
-
-std::string TrashQueuePrefix(bool is_large) {
-  return {'V', is_large ? '\1' : '\0'};
-}
-
-std::string TrashQueueKey(bool is_large, uint64_t due_ms, uint64_t entry) {
-  return TrashQueuePrefix(is_large) + schema::NumberValue(due_ms) + schema::NumberValue(entry);
-}
-
 std::string TrashQueueKey(const v1::TrashEntry& entry) {
-  return TrashQueueKey(entry.is_large(), entry.due_ms(), entry.id());
-}
-
-std::string TrashedInodeKey(InodeId inode) {
-  return "M" + schema::NumberValue(inode.value);
-}
-
-std::string TrashedDirectoryKey(InodeId directory) {
-  return std::string(kTrashedDirectoryPrefix) + schema::NumberValue(directory.value);
+  return schema::TrashQueueKey(entry.is_large(), entry.due_ms(), entry.id());
 }
 
 v1::TrashedName FindTrashedName(const ReadView& view, InodeId directory, std::string_view name) {
-  return LoadRow<v1::TrashedName>(view, TrashedNameKey(directory, name))
+  return LoadRow<v1::TrashedName>(view, schema::TrashedNameKey(directory, name))
       .value_or(std::nullopt)
       .value_or(v1::TrashedName());
 }
 
 std::optional<v1::TrashedInode> FindTrashedInode(const ReadView& view, InodeId inode) {
-  return LoadRow<v1::TrashedInode>(view, TrashedInodeKey(inode)).value_or(std::nullopt);
+  return LoadRow<v1::TrashedInode>(view, schema::TrashedInodeKey(inode)).value_or(std::nullopt);
 }
 
 std::optional<v1::TrashedDirectory> FindTrashedDirectory(const ReadView& view, InodeId directory) {
-  return LoadRow<v1::TrashedDirectory>(view, TrashedDirectoryKey(directory)).value_or(std::nullopt);
+  return LoadRow<v1::TrashedDirectory>(view, schema::TrashedDirectoryKey(directory))
+      .value_or(std::nullopt);
 }
 
 Result<std::vector<NameInTrash>> FindTrashedNames(const ReadView& view, InodeId directory,
@@ -50,14 +32,14 @@ Result<std::vector<NameInTrash>> FindTrashedNames(const ReadView& view, InodeId 
   std::vector<NameInTrash> names;
   // A scan that finds nothing would step over all the tombstones that purging has left behind.
   if (!FindTrashedDirectory(view, directory)) return names;
-  const std::string prefix = TrashedNameKey(directory, "");
+  const std::string prefix = schema::TrashedNameKey(directory, "");
   const auto add = [&](std::string_view key, std::string_view value) {
     NameInTrash& found = names.emplace_back();
     found.name = key.substr(prefix.size());
     if (!ParseRow(key, value, found.row).ok()) found.row.Clear();
     return names.size() < most;
   };
-  RETURN_IF_ERROR(view.Scan(prefix, TrashedNameKey(directory, from), add));
+  RETURN_IF_ERROR(view.Scan(prefix, schema::TrashedNameKey(directory, from), add));
   return names;
 }
 
@@ -67,11 +49,11 @@ uint64_t ReadTrashClock(const v1::TrashBooks& trash, const v1::Time& now) {
 }
 
 uint32_t FindRetention(const ReadView& view, const v1::TrashBooks& trash, InodeId directory) {
-  while (trash.rule_count() != 0 && directory != kRootInode) {
-    const Result<v1::InodeRecord> record = LoadDirectory(view, directory);
+  for (AncestorWalk at(view, directory); trash.rule_count() != 0 && at.id() != kRootInode;
+       at.Up()) {
+    const Result<v1::InodeRecord> record = at.LoadDirectory();
     if (!record) return 0;
     if (record->has_trash_seconds()) return record->trash_seconds();
-    directory = InodeId(record->parent());
   }
   return trash.root_seconds();
 }

@@ -1,11 +1,5 @@
 // The rows of the trash, and its clock (decision 0052). One that does not parse counts as absent,
 // as in all of the books. Pure.
-//
-//   r <directory:8> <name>          TrashedName: the newest entries of a name
-//   V <large:1> <due:8> <entry:8>   QueuedTrash: the order in which entries go
-//   M <inode:8>                     TrashedInode, unless the row above has it
-//   K <directory:8>                 TrashedDirectory: it has entries
-//   n <remover:8> <deletion:8>      TrashedDeletion (deletion_gaps.h)
 #pragma once
 
 #include <cstdint>
@@ -19,6 +13,7 @@
 #include "common/ids.h"
 #include "common/status.h"
 #include "namespace/rows/read_view.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 
@@ -30,13 +25,7 @@ inline constexpr uint64_t kLongestRemovalPauseMs = 60'000;
 // The trash's clock advances by at most so much at once, however far the leader's has jumped.
 inline constexpr uint64_t kLongestTrashClockStepMs = uint64_t{15} * 60'000;
 
-inline constexpr std::string_view kTrashedDirectoryPrefix = "K";
-std::string TrashedNameKey(InodeId directory, std::string_view name);
-std::string TrashQueuePrefix(bool is_large);
-std::string TrashQueueKey(bool is_large, uint64_t due_ms, uint64_t entry);
 std::string TrashQueueKey(const v1::TrashEntry& entry);
-std::string TrashedInodeKey(InodeId inode);
-std::string TrashedDirectoryKey(InodeId directory);
 
 v1::TrashedName FindTrashedName(const ReadView& view, InodeId directory, std::string_view name);
 // It finds each directory, and each file that is a user of a layer.

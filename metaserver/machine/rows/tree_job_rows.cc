@@ -9,26 +9,9 @@
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
-namespace {
-
-constexpr std::string_view kTreeJobPrefix = "B";
-
-}  // namespace
 
 std::string TreeJobKey(uint64_t id) {
-  return std::string(kTreeJobPrefix).append(schema::NumberValue(id % kTreeJobPlaces));
-}
-
-std::string UnfilledDirectoryKey(uint64_t job, uint64_t position) {
-  return std::string("G").append(schema::NumberValue(job)).append(schema::NumberValue(position));
-}
-
-std::string LinkedCopyPrefix(uint64_t job) {
-  return std::string("b").append(schema::NumberValue(job));
-}
-
-std::string LinkedCopyKey(uint64_t job, InodeId source) {
-  return LinkedCopyPrefix(job).append(schema::NumberValue(source.value));
+  return schema::TreeJobSlotKey(id % kTreeJobPlaces);
 }
 
 Result<v1::TreeJobRecord> LoadTreeJob(const ReadView& view, uint64_t id) {
@@ -43,7 +26,8 @@ Result<std::vector<v1::TreeJobRecord>> FindTreeJobs(const ReadView& view) {
     jobs.push_back(std::move(job));
     return true;
   };
-  RETURN_IF_ERROR(ScanRows<v1::TreeJobRecord>(view, kTreeJobPrefix, kTreeJobPrefix, add));
+  RETURN_IF_ERROR(ScanRows<v1::TreeJobRecord>(view, schema::kTreeJobSlotPrefix,
+                                              schema::kTreeJobSlotPrefix, add));
   std::ranges::sort(jobs, {}, &v1::TreeJobRecord::id);
   return jobs;
 }

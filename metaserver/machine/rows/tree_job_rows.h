@@ -1,10 +1,4 @@
 // The rows of the jobs that build trees (decision 0051). Pure.
-//
-//   B <id modulo kTreeJobPlaces:8>  TreeJobRecord, which stays until it is overwritten
-//   G <job:8> <position:8>          UnfilledDirectory
-//   b <job:8> <source inode:8>      the copy (8 bytes) of a file that has several names
-//   b <job:8> <live inode:8>        the same inode; only in a restore in place
-//   (endangered_databases.h)
 #pragma once
 
 #include <cstdint>
@@ -20,10 +14,8 @@ namespace cairn {
 
 inline constexpr uint64_t kTreeJobPlaces = 256;
 
+// The row stays until a later job takes its slot.
 std::string TreeJobKey(uint64_t id);
-std::string UnfilledDirectoryKey(uint64_t job, uint64_t position);
-std::string LinkedCopyPrefix(uint64_t job);
-std::string LinkedCopyKey(uint64_t job, InodeId source);
 
 // Returns kNotFound if there is none, or no longer.
 Result<v1::TreeJobRecord> LoadTreeJob(const ReadView& view, uint64_t id);

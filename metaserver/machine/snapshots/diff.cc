@@ -65,7 +65,7 @@ class Differ {
     for (const v1::SnapshotRow& snapshot : snapshots) {
       if (snapshot.era() < page_.from.era()) continue;
       if (page_.to != nullptr && snapshot.era() >= page_.to->era()) break;
-      const std::string prefix = SavedRowListPrefix(top_, snapshot.era());
+      const std::string prefix = schema::SavedRowListPrefix(top_, snapshot.era());
       const auto add = [&](std::string_view key, std::string_view) {
         const auto added = listed_.emplace(key.substr(prefix.size())).first;
         if (listed_.size() <= kListedKeysAtOnce) return true;

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 #include "namespace/snapshot_ids.h"
@@ -35,11 +36,10 @@ std::string InheritedEntry(InodeId directory, std::string_view name) {
 // Returns whether the snapshot has `then` at the path that `now` has today.
 bool HadPresentPath(const ReadView& past, const v1::SnapshotRow& snapshot, InodeId then,
                     InodeId now) {
-  while (then != RootOf(snapshot)) {
-    const auto old = LoadDirectory(past, then);
+  for (AncestorWalk at(past, then); at.id() != RootOf(snapshot); at.Up()) {
+    const auto old = at.LoadDirectory();
     const auto live = LoadDirectory(past, now);
     if (!old || !live || old->name() != live->name()) return false;
-    then = InodeId(old->parent());
     now = InodeId(live->parent());
   }
   return now.value == snapshot.directory();
@@ -68,20 +68,19 @@ Result<bool> InheritedView::CouldReach(const v1::SnapshotRow& snapshot, InodeId 
   const InodeId start = InodeInSlot(snapshot.slot(), directory);
   bool is_above_export = false;
   std::set<InodeId> seen;
-  for (InodeId at = start; seen.insert(at).second;) {
-    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(past_, schema::InodeKey(at)));
+  for (AncestorWalk at(past_, start, &seen); at; at.Up()) {
+    ASSIGN_OR_RETURN(const auto record, at.FindInode());
     if (!record) return false;
-    if (at != start && !is_above_export &&
+    if (at.id() != start && !is_above_export &&
         !CheckAccess(record->attributes(), caller_, kMayExecute).ok()) {
       return false;
     }
-    if (at == RootOf(snapshot)) {
+    if (at.id() == RootOf(snapshot)) {
       if (rule_ == nullptr) return true;
       if (is_above_export) return rule_->serial() <= snapshot.last_export_serial();
       return LiesInTree(past_, InodeId(snapshot.directory()), InodeId(rule_->inode()));
     }
-    is_above_export |= rule_ != nullptr && IsDirectoryOfExport(past_, *rule_, at);
-    at = InodeId(record->parent());
+    is_above_export |= rule_ != nullptr && IsDirectoryOfExport(past_, *rule_, at.id());
   }
   return false;
 }
@@ -109,25 +108,25 @@ Result<std::vector<InheritedSnapshot>> InheritedView::FindInherited(InodeId dire
   v1::InodeRecord start;
   std::set<std::string> names;
   std::set<InodeId> seen;
-  for (InodeId at = directory; seen.insert(at).second;) {
-    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(past_, schema::InodeKey(at)));
+  for (AncestorWalk at(past_, directory, &seen); at; at.Up()) {
+    ASSIGN_OR_RETURN(const auto record, at.FindInode());
     if (!record || !IsDirectory(*record)) break;
-    if (at == directory) start = *record;
+    if (at.id() == directory) start = *record;
     std::vector<v1::SnapshotRow> snapshots;
     if (record->attributes().snapshots() > 0) {
-      ASSIGN_OR_RETURN(snapshots, FindSnapshots(past_, at));
+      ASSIGN_OR_RETURN(snapshots, FindSnapshots(past_, at.id()));
     }
     for (; !snapshots.empty(); snapshots.pop_back()) {
       const v1::SnapshotRow& snapshot = snapshots.back();
       if (!IsShown(snapshot) || (!name.empty() && snapshot.origin().name() != name)) continue;
       ASSIGN_OR_RETURN(const InodeId past,
-                       at == directory ? RootOf(snapshot) : FindInSnapshot(snapshot, start));
-      if (past == InodeId() || !names.insert(snapshot.origin().name()).second || at == directory)
+                       at.id() == directory ? RootOf(snapshot) : FindInSnapshot(snapshot, start));
+      if (past == InodeId() || !names.insert(snapshot.origin().name()).second ||
+          at.id() == directory)
         continue;
       inherited.push_back({snapshot, past});
       if (inherited.size() == most) return inherited;
     }
-    at = InodeId(record->parent());
   }
   return inherited;
 }

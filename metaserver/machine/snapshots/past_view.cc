@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
 
@@ -25,8 +26,9 @@ constexpr uint32_t kWriteBits = S_IWUSR | S_IWGRP | S_IWOTH;
 
 // Returns the inode that an `i`, `d` or `x` key begins with, and otherwise 0.
 InodeId OwnerInKey(std::string_view key) {
-  const bool has_owner =
-      key.size() >= kOwnerEnd && (key[0] == 'i' || key[0] == 'd' || key[0] == 'x');
+  const bool has_owner = key.size() >= kOwnerEnd && (key.starts_with(schema::kInodePrefix) ||
+                                                     key.starts_with(schema::kDentryPrefix) ||
+                                                     key.starts_with(schema::kXattrPrefix));
   return has_owner ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
 }
 
@@ -133,13 +135,13 @@ std::string PastEntryRow(const v1::SnapshotRow& snapshot, v1::DentryRecord entry
 Result<MaybeRow> GetPastRow(const ReadView& live, const v1::SnapshotRow& snapshot,
                             std::string_view key) {
   const InodeId owner = OwnerInKey(key);
-  if (key[0] == 'i') {
+  if (key.starts_with(schema::kInodePrefix)) {
     ASSIGN_OR_RETURN(auto past, FindPastInode(live, LiveInodeOf(owner), snapshot.era()));
     if (!past) return std::nullopt;
     MoveIntoSnapshot(snapshot, *past->row.mutable_inode());
     return past->row.inode().SerializeAsString();
   }
-  if (key[0] == 'x') {
+  if (key.starts_with(schema::kXattrPrefix)) {
     ASSIGN_OR_RETURN(const SortedRows rows, FindPastXattrs(live, snapshot, owner));
     const auto row = rows.find(key);
     return row == rows.end() ? MaybeRow() : row->second;
@@ -165,7 +167,8 @@ Result<std::string> AddSavedEntries(const ReadView& live, const v1::SnapshotRow&
     if (end.empty()) rows.emplace(live_key, PastEntryRow(snapshot, row.entry()));
     return end.empty();
   };
-  RETURN_IF_ERROR(ScanRows<v1::SavedRow>(live, "h" + from.substr(0, kOwnerEnd), "h" + from, add));
+  RETURN_IF_ERROR(ScanRows<v1::SavedRow>(live, schema::HistoryPrefix(from.substr(0, kOwnerEnd)),
+                                         schema::HistoryPrefix(from), add));
   return end;
 }
 
@@ -210,11 +213,11 @@ Result<std::optional<v1::InodeRecord>> FindDirectoryWithSnapshots(const ReadView
   return directory;
 }
 
-bool HasSnapshotsAbove(const ReadView& live, v1::InodeRecord directory) {
-  for (std::set<uint64_t> seen{directory.attributes().inode()};
-       seen.insert(directory.parent()).second;) {
-    directory = LoadDirectory(live, InodeId(directory.parent())).value_or(v1::InodeRecord());
-    if (directory.attributes().snapshots() > 0) return true;
+bool HasSnapshotsAbove(const ReadView& live, const v1::InodeRecord& directory) {
+  std::set<InodeId> seen{InodeId(directory.attributes().inode())};
+  for (AncestorWalk at(live, InodeId(directory.parent()), &seen); at; at.Up()) {
+    const Result<v1::InodeRecord> above = at.LoadDirectory();
+    if (above && above->attributes().snapshots() > 0) return true;
   }
   return false;
 }
@@ -257,7 +260,7 @@ Result<SortedRows> FindListingEntries(const ReadView& live, InodeId listing) {
 }
 
 Result<MaybeRow> GetListingRow(const ReadView& live, std::string_view key) {
-  if (key[0] == 'i') return GetListingInode(live, OwnerInKey(key));
+  if (key.starts_with(schema::kInodePrefix)) return GetListingInode(live, OwnerInKey(key));
   ASSIGN_OR_RETURN(const SortedRows rows, FindListingEntries(live, OwnerInKey(key)));
   const auto row = rows.find(key);
   return row == rows.end() ? MaybeRow() : row->second;
@@ -274,7 +277,8 @@ Result<std::optional<std::string>> PastView::Get(std::string_view key) const {
   }
   Result<MaybeRow> row = live_.Get(key);
   const bool names_listing = key.size() == kEntryNameOffset + kSnapshotsName.size() &&
-                             key[0] == 'd' && key.ends_with(kSnapshotsName);
+                             key.starts_with(schema::kDentryPrefix) &&
+                             key.ends_with(kSnapshotsName);
   if (!names_listing || !row || row->has_value()) return row;
   ASSIGN_OR_RETURN(const auto directory, FindDirectoryWithSnapshots(live_, owner));
   return directory ? EntryRow(InodeInSlot(kListingSlot, owner), kSnapshotsName) : MaybeRow();
@@ -294,7 +298,8 @@ Status PastView::Scan(std::string_view prefix, std::string_view from, const Visi
   } else {
     ASSIGN_OR_RETURN(const auto snapshot, FindReadableSnapshot(live_, SlotOf(owner), shows_));
     if (!snapshot) return OkStatus();
-    if (prefix[0] == 'd') return ScanPastEntries(live_, *snapshot, from, visit_within);
+    if (prefix.starts_with(schema::kDentryPrefix))
+      return ScanPastEntries(live_, *snapshot, from, visit_within);
     ASSIGN_OR_RETURN(rows, FindPastXattrs(live_, *snapshot, owner));
   }
   auto row = rows.lower_bound(from);

@@ -12,6 +12,7 @@
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/kept_settings.h"
 #include "metaserver/machine/transactions/lives.h"
+#include "namespace/rows/ancestor_walk.h"
 
 namespace cairn {
 namespace {
@@ -80,16 +81,15 @@ Result<RowHistory::Holders> RowHistory::HoldersFromAbove(const v1::InodeRecord& 
 
 Result<RowHistory::Holders> RowHistory::HoldersOfDirectory(InodeId directory) {
   std::vector<v1::InodeRecord> unknown;  // The lowest comes first.
-  InodeId at = directory;
-  while (at != InodeId() && !directories_.contains(at)) {
+  AncestorWalk at(txn_, directory);
+  for (; at && !directories_.contains(at.id()); at.Up()) {
     if (unknown.size() > txn_.state().inode_count()) {
       return Fail(ErrorCode::kCorruption, "directory {} is its own ancestor", directory);
     }
-    ASSIGN_OR_RETURN(auto record, LoadRow<v1::InodeRecord>(txn_, schema::InodeKey(at)));
-    at = record ? DirectoryAbove(*record) : InodeId();
+    ASSIGN_OR_RETURN(auto record, at.FindInode());
     if (record) unknown.push_back(*std::move(record));
   }
-  Holders holders = at == InodeId() ? Holders() : directories_[at];
+  Holders holders = at ? directories_[at.id()] : Holders();
   for (; !unknown.empty(); unknown.pop_back()) {
     ASSIGN_OR_RETURN(holders, HoldersFromAbove(unknown.back(), std::move(holders)));
     v1::Cover own;
@@ -121,7 +121,7 @@ void RowHistory::Save(const std::string& key, const Holders& holders, v1::SavedR
   for (const Holder& holder : holders) {
     *row.add_covers() = holder.cover;
     const InodeId directory(holder.cover.directory());
-    txn_.PutBytes(SavedRowListPrefix(directory, holder.newest_era) + saved_key, "");
+    txn_.PutBytes(schema::SavedRowListPrefix(directory, holder.newest_era) + saved_key, "");
   }
   txn_.Put(saved_key, row);
 }

@@ -1,14 +1,16 @@
 // The commands that take a snapshot, show it, and remove it again.
+#include "metaserver/machine/snapshots/snapshot_steps.h"
+
 #include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "common/cluster_version.h"
 #include "common/printable.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/snapshot_bug.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -27,7 +29,7 @@ Result<uint32_t> TakeSlot(MetadataTransaction& txn) {
   }
   while (true) {
     books.set_last_snapshot_slot(books.last_snapshot_slot() % (kListingSlot - 1) + 1);
-    ASSIGN_OR_RETURN(const auto used, txn.Get(SnapshotSlotKey(books.last_snapshot_slot())));
+    ASSIGN_OR_RETURN(const auto used, txn.Get(schema::SnapshotSlotKey(books.last_snapshot_slot())));
     if (!used) return books.last_snapshot_slot();
   }
 }
@@ -95,9 +97,9 @@ Result<bool> TakeSnapshot(const v1::Command& command, const SnapshotStep& step,
   const InodeId parent(top == kRootInode ? 0 : directory.parent());
   ASSIGN_OR_RETURN(const auto sums, LoadRow<v1::Sums>(txn, schema::TreeSumsKey(parent, top)));
   if (sums) *snapshot.mutable_sums() = *sums;
-  txn.Put(SnapshotKey(top, books.era()), snapshot);
-  txn.PutBytes(SnapshotSlotKey(slot), SnapshotKey(top, books.era()));
-  txn.PutBytes(UnsettledSnapshotKey(top, books.era()), "");
+  txn.Put(schema::SnapshotKey(top, books.era()), snapshot);
+  txn.PutBytes(schema::SnapshotSlotKey(slot), schema::SnapshotKey(top, books.era()));
+  txn.PutBytes(schema::UnsettledSnapshotKey(top, books.era()), "");
   books.set_snapshot_count(books.snapshot_count() + 1);
   return true;
 }
@@ -107,11 +109,11 @@ Status ChangeSnapshotState(v1::SnapshotRow& snapshot, v1::SnapshotRow::State sta
   const InodeId top(snapshot.directory());
   const bool was_shown = IsShown(snapshot);
   snapshot.set_state(state);
-  txn.Put(SnapshotKey(top, snapshot.era()), snapshot);
+  txn.Put(schema::SnapshotKey(top, snapshot.era()), snapshot);
   if (state == v1::SnapshotRow::READY) {
-    txn.Erase(UnsettledSnapshotKey(top, snapshot.era()));
+    txn.Erase(schema::UnsettledSnapshotKey(top, snapshot.era()));
   } else {
-    txn.PutBytes(UnsettledSnapshotKey(top, snapshot.era()), "");
+    txn.PutBytes(schema::UnsettledSnapshotKey(top, snapshot.era()), "");
   }
   if (was_shown == IsShown(snapshot)) return OkStatus();
   ASSIGN_OR_RETURN(v1::InodeRecord directory, LoadDirectory(txn, top));
@@ -125,7 +127,7 @@ Status ChangeSnapshotState(v1::SnapshotRow& snapshot, v1::SnapshotRow::State sta
 void StopHolding(v1::SnapshotRow& snapshot, MetadataTransaction& txn) {
   if (!snapshot.cursor().empty()) return;
   snapshot.set_cursor(std::string(1, '\0'));
-  txn.Put(SnapshotKey(InodeId(snapshot.directory()), snapshot.era()), snapshot);
+  txn.Put(schema::SnapshotKey(InodeId(snapshot.directory()), snapshot.era()), snapshot);
 }
 
 // Lists the row under the next older snapshot that holds it, or else drops that cover.
@@ -141,7 +143,7 @@ Status HandOverSavedRow(const v1::SnapshotRow& removed, const std::string& key,
   if (cover == covers.end()) return OkStatus();
   ASSIGN_OR_RETURN(const std::optional<uint64_t> older, FindNewestSnapshot(txn, *cover));
   if (older && !SnapshotBugIs(SnapshotBug::kCollectsForOlder)) {
-    txn.PutBytes(SavedRowListPrefix(InodeId(removed.directory()), *older) + key, "");
+    txn.PutBytes(schema::SavedRowListPrefix(InodeId(removed.directory()), *older) + key, "");
     return OkStatus();
   }
   covers.erase(cover);
@@ -159,7 +161,7 @@ Status HandOverSavedRow(const v1::SnapshotRow& removed, const std::string& key,
 Status CollectSnapshot(v1::SnapshotRow& snapshot, MetadataTransaction& txn) {
   StopHolding(snapshot, txn);
   const InodeId top(snapshot.directory());
-  const std::string prefix = SavedRowListPrefix(top, snapshot.era());
+  const std::string prefix = schema::SavedRowListPrefix(top, snapshot.era());
   std::vector<std::string> keys;
   RETURN_IF_ERROR(txn.Scan(prefix, prefix + snapshot.cursor(), [&](std::string_view key, auto) {
     keys.emplace_back(key.substr(prefix.size()));
@@ -171,12 +173,12 @@ Status CollectSnapshot(v1::SnapshotRow& snapshot, MetadataTransaction& txn) {
   }
   if (keys.size() == kMostRowsCollected) {
     snapshot.set_cursor(keys.back());
-    txn.Put(SnapshotKey(top, snapshot.era()), snapshot);
+    txn.Put(schema::SnapshotKey(top, snapshot.era()), snapshot);
     return OkStatus();
   }
-  txn.Erase(SnapshotKey(top, snapshot.era()));
-  txn.Erase(SnapshotSlotKey(snapshot.slot()));
-  txn.Erase(UnsettledSnapshotKey(top, snapshot.era()));
+  txn.Erase(schema::SnapshotKey(top, snapshot.era()));
+  txn.Erase(schema::SnapshotSlotKey(snapshot.slot()));
+  txn.Erase(schema::UnsettledSnapshotKey(top, snapshot.era()));
   v1::Books& books = *txn.mutable_state().mutable_books();
   books.set_snapshot_count(books.snapshot_count() - 1);
   return OkStatus();
@@ -185,17 +187,17 @@ Status CollectSnapshot(v1::SnapshotRow& snapshot, MetadataTransaction& txn) {
 Status SetSchedule(const SnapshotStep& step, MetadataTransaction& txn) {
   const InodeId top(step.directory());
   if (!step.has_schedule()) {
-    txn.Erase(ScheduleKey(top));
+    txn.Erase(schema::ScheduleKey(top));
     return OkStatus();
   }
   RETURN_IF_ERROR(LoadDirectory(txn, top));
-  txn.Put(ScheduleKey(top), step.schedule());
+  txn.Put(schema::ScheduleKey(top), step.schedule());
   return OkStatus();
 }
 
 // Each of these may be repeated.
 Status RunStepOfSnapshot(const SnapshotStep& step, MetadataTransaction& txn) {
-  const std::string key = SnapshotKey(InodeId(step.directory()), step.era());
+  const std::string key = schema::SnapshotKey(InodeId(step.directory()), step.era());
   ASSIGN_OR_RETURN(auto snapshot, LoadRow<v1::SnapshotRow>(txn, key));
   const bool is_gone = !snapshot || snapshot->state() == v1::SnapshotRow::REMOVING;
   switch (step.kind()) {
@@ -217,6 +219,32 @@ Status RunStepOfSnapshot(const SnapshotStep& step, MetadataTransaction& txn) {
 }
 
 }  // namespace
+
+// These rows are few, whatever the size of the tree.
+Result<std::vector<InodeId>> FindBusyInodes(const ReadView& view, InodeId directory) {
+  std::vector<InodeId> delegated;
+  std::vector<InodeId> written;
+  RETURN_IF_ERROR(view.Scan(schema::kDelegationPrefix, schema::kDelegationPrefix,
+                            [&](std::string_view key, std::string_view) {
+                              delegated.push_back(schema::ParseDelegationKey(key).second);
+                              return true;
+                            }));
+  RETURN_IF_ERROR(view.Scan(schema::kExtendPrefix, schema::kExtendPrefix,
+                            [&](std::string_view key, std::string_view) {
+                              written.emplace_back(schema::KeyNumber(key.substr(1)));
+                              return true;
+                            }));
+  for (const InodeId file : written) {
+    ASSIGN_OR_RETURN(const bool has_writer, HasWriter(view, file));
+    if (has_writer) delegated.push_back(file);
+  }
+  std::vector<InodeId> busy;
+  for (const InodeId inode : delegated) {
+    ASSIGN_OR_RETURN(const bool lies_in_tree, LiesInTree(view, inode, directory));
+    if (lies_in_tree) busy.push_back(inode);
+  }
+  return busy;
+}
 
 Result<v1::Outcome> RunSnapshotCommand(const v1::Command& command, MetadataTransaction& txn) {
   bool has_taken = false;

@@ -12,7 +12,6 @@
 namespace cairn {
 
 inline constexpr int kMostSteps = 128;
-inline constexpr size_t kSequenceDigits = 20;
 
 inline bool IsReadOnly(const v1::TransactRequest& request) {
   return std::ranges::all_of(request.steps(),

@@ -20,7 +20,7 @@ Status ExpireFile(TransactionRun& run, const v1::Step& step, v1::StepResult& res
 void AddSmallContents(const v1::InodeRecord& file, const v1::Caller& caller,
                       v1::StepResult& result);
 
-// These are in queues/queue_steps.cc.
+// These are in queue_steps.cc.
 Status RunMakeQueue(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 Status RunTake(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 Status RunExtend(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
@@ -28,7 +28,7 @@ Status RunRelease(TransactionRun& run, const v1::Step& step, v1::StepResult& res
 Status RunRecordFailure(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 Status ExpireJob(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 
-// These are in frozen/freeze_steps.cc.
+// These are in freeze_steps.cc.
 Status RunFreeze(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 Status RunThaw(TransactionRun& run, const v1::Step& step, v1::StepResult& result);
 Status EndThaw(TransactionRun& run, const v1::Step& step, v1::StepResult& result);

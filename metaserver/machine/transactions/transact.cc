@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "common/hash.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/locks/locked_file.h"
 #include "metaserver/machine/queues/jobs.h"
 #include "metaserver/machine/rows/coordination_bug.h"
-#include "metaserver/machine/rows/operations.h"
 #include "metaserver/machine/transactions/request_check.h"
 #include "metaserver/machine/transactions/steps.h"
+#include "metaserver/machine/transactions/transaction_run.h"
+#include "metaserver/machine/usage/readiness.h"
 
 namespace cairn {
 namespace {

@@ -80,5 +80,7 @@ Status AsSystemError(const Status& error);
 // Runs the conditions and the steps. The footprint is as far as they came, also after an error.
 Result<v1::Outcome> RunTransaction(const v1::Command& command, MetadataTransaction& txn,
                                    Footprint& footprint);
+// Applies the command.
+Result<v1::Outcome> Transact(const v1::Command& command, MetadataTransaction& txn);
 
 }  // namespace cairn

@@ -17,7 +17,7 @@ bool IsRemoval(const v1::TrashEntry& entry) {
 }
 
 std::string TrashedDeletionKey(const v1::TrashEntry& entry) {
-  return "n" + schema::NumberValue(entry.remover()) + schema::NumberValue(entry.deletion().id());
+  return schema::TrashedDeletionKey(entry.remover(), entry.deletion().id());
 }
 
 std::optional<v1::TrashedDeletion> FindTrashedDeletion(const ReadView& view,

@@ -42,7 +42,7 @@ void RecordLostJournal(InodeId directory, std::string_view name, const v1::Trash
     txn.Put(TrashQueueKey(*entry), *queued);
   } else if (auto kept = FindTrashedInode(txn, inode); kept && kept->has_inode()) {
     kept->mutable_inode()->set_has_lost_writes(true);
-    txn.Put(TrashedInodeKey(inode), *kept);
+    txn.Put(schema::TrashedInodeKey(inode), *kept);
   }
 }
 

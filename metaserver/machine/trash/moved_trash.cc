@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 
@@ -16,10 +17,8 @@ namespace {
 
 std::map<uint64_t, v1::InodeRecord> LoadWithAncestors(const ReadView& view, uint64_t directory) {
   std::map<uint64_t, v1::InodeRecord> found;
-  while (!found.contains(directory)) {
-    Result<v1::InodeRecord> record = LoadDirectory(view, InodeId(directory));
-    if (!record) break;
-    directory = (found[directory] = *std::move(record)).parent();
+  for (AncestorWalk at(view, InodeId{directory}); at && !found.contains(at.id().value); at.Up()) {
+    if (auto record = at.LoadDirectory()) found[at.id().value] = *std::move(record);
   }
   return found;
 }

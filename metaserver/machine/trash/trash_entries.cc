@@ -26,7 +26,7 @@ LayerUser TrashAsUser(const v1::InodeRecord& file) {
 }
 
 // Something else keeps the lower layers too, or all of them if a snapshot has just taken the top.
-// The leader corrects this estimate (../retained/trash_census.h).
+// The leader corrects this estimate (metaserver/leader/retained/trash_census.h).
 uint64_t DiskBytesOnlyInTrash(const v1::InodeRecord& stored, const v1::InodeRecord* next,
                               const ReadView& view) {
   if (stored.file().runs().empty() || next == nullptr || next->file().layers().base() != 0)
@@ -47,8 +47,8 @@ void DropEntryOfInode(InodeId inode, MetadataTransaction& txn) {
   std::optional<v1::TrashedInode> kept = FindTrashedInode(txn, inode);
   if (!kept) return;
   kept->set_entries(kept->entries() - 1);
-  if (kept->entries() > 0) return txn.Put(TrashedInodeKey(inode), *kept);
-  txn.Erase(TrashedInodeKey(inode));
+  if (kept->entries() > 0) return txn.Put(schema::TrashedInodeKey(inode), *kept);
+  txn.Erase(schema::TrashedInodeKey(inode));
   if (kept->has_inode()) return ReleaseTrashedInode(*kept, txn);
   v1::TrashBooks& trash = TrashBooksOf(txn);
   trash.set_awaited(trash.awaited() - 1);
@@ -75,7 +75,7 @@ void AddQueueRow(bool is_large, uint64_t due_ms, uint64_t id, const v1::QueuedTr
   v1::TrashBooks::Queue& queue = TrashQueueOf(is_large, txn);
   queue.set_first_due_ms(queue.rows() == 0 ? due_ms : std::min(due_ms, queue.first_due_ms()));
   queue.set_rows(queue.rows() + 1);
-  txn.PutNew(TrashQueueKey(is_large, due_ms, id), queued);
+  txn.PutNew(schema::TrashQueueKey(is_large, due_ms, id), queued);
 }
 
 // Returns the id that it has given to the row.
@@ -193,7 +193,7 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
   if (IsRemoval(entry))
     ReferenceDeletion(TrashedDeletionKey(entry), DeletionReference::kEntry, txn);
 
-  std::string directory_key = TrashedDirectoryKey(parent);
+  std::string directory_key = schema::TrashedDirectoryKey(parent);
   RefreshDirectory(directory_key, txn, cache);
   v1::TrashedDirectory& directory = cache.row;
   // Looking for an absent row costs a search of every level of the store.
@@ -212,7 +212,7 @@ void AddTrashEntry(v1::TrashEntry entry, const v1::QueuedTrash& queued,
     entries.erase(dropped);
   }
   *entries.Add() = std::move(entry);
-  std::string name_key = TrashedNameKey(parent, queued.name());
+  std::string name_key = schema::TrashedNameKey(parent, queued.name());
   is_new ? txn.PutNew(std::move(name_key), name) : txn.Put(std::move(name_key), name);
   cache.value = directory.SerializeAsString();
   txn.PutBytes(std::move(directory_key), *cache.value);
@@ -222,7 +222,7 @@ void RecordUnkeptRemoval(InodeId directory, std::string_view name, const v1::Tra
                          MetadataTransaction& txn) {
   if (FindTrashedDirectory(txn, directory)) {
     v1::TrashedName row = FindTrashedName(txn, directory, name);
-    if (MarkOutdated(row)) txn.Put(TrashedNameKey(directory, name), row);
+    if (MarkOutdated(row)) txn.Put(schema::TrashedNameKey(directory, name), row);
   }
   if (!IsRemoval(entry)) return;
   const std::string key = TrashedDeletionKey(entry);
@@ -251,13 +251,13 @@ void EraseTrashEntry(InodeId directory, std::string_view name, uint64_t id, Entr
       fate == EntryFate::kDiscarded && entry + 1 == entries.end() && !entry->is_restored();
   entries.erase(entry);
   if (loses_newest && RecordsDeletions(txn.state())) MarkOutdated(row);
-  std::string key = TrashedNameKey(directory, name);
+  std::string key = schema::TrashedNameKey(directory, name);
   entries.empty() ? txn.Erase(std::move(key)) : txn.Put(std::move(key), row);
 
   std::optional<v1::TrashedDirectory> counts = FindTrashedDirectory(txn, directory);
-  if (!counts || counts->entries() <= 1) return txn.Erase(TrashedDirectoryKey(directory));
+  if (!counts || counts->entries() <= 1) return txn.Erase(schema::TrashedDirectoryKey(directory));
   counts->set_entries(counts->entries() - 1);
-  txn.Put(TrashedDirectoryKey(directory), *counts);
+  txn.Put(schema::TrashedDirectoryKey(directory), *counts);
 }
 
 void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id, EntryFate fate,
@@ -274,7 +274,7 @@ void EraseTrashLeaf(InodeId directory, std::string_view name, uint64_t id, Entry
     ReleaseDeletion(TrashedDeletionKey(*entry), DeletionReference::kEntry, txn);
   }
   entry->set_is_restored(true);
-  txn.Put(TrashedNameKey(directory, name), row);
+  txn.Put(schema::TrashedNameKey(directory, name), row);
 }
 
 void PurgeFileOfEntry(InodeId directory, std::string_view name, uint64_t id,
@@ -290,7 +290,7 @@ void PurgeFileOfEntry(InodeId directory, std::string_view name, uint64_t id,
   queued.set_directory(directory.value);
   queued.set_name(std::string(name));
   AddQueueRow(/*is_large=*/false, entry->due_ms(), id, queued, txn);
-  txn.Put(TrashedNameKey(directory, name), row);
+  txn.Put(schema::TrashedNameKey(directory, name), row);
 }
 
 void AbandonTrashOf(InodeId directory, MetadataTransaction& txn) {

@@ -79,7 +79,7 @@ void TrashKeeper::FollowDirectory(const v1::InodeRecord& stored) {
     KeepDirectorySettings(txn_, inode, txn_.state().books(), kept);
   }
   kept.set_entries(1);
-  txn_.Put(TrashedInodeKey(inode), kept);
+  txn_.Put(schema::TrashedInodeKey(inode), kept);
   AddEntry(std::move(entry), *name, std::nullopt);
 }
 
@@ -112,7 +112,7 @@ void TrashKeeper::FollowFile(const v1::InodeRecord& stored, v1::InodeRecord* nex
   } else if (!awaited && !ends) {
     TrashBooksOf(txn_).set_awaited(trash().awaited() + 1);
   }
-  if (seconds == 0) return txn_.Put(TrashedInodeKey(inode), kept);
+  if (seconds == 0) return txn_.Put(schema::TrashedInodeKey(inode), kept);
 
   v1::TrashEntry entry = NewEntry(stored, seconds);
   entry.set_is_large(IsRegularFile(stored) && (!ends || !stored.file().runs().empty()));
@@ -120,7 +120,7 @@ void TrashKeeper::FollowFile(const v1::InodeRecord& stored, v1::InodeRecord* nex
     return AddEntry(std::move(entry), *name, std::move(kept));
   }
   kept.set_entries(kept.entries() + 1);
-  txn_.Put(TrashedInodeKey(inode), kept);
+  txn_.Put(schema::TrashedInodeKey(inode), kept);
   AddEntry(std::move(entry), *name, std::nullopt);
 }
 

@@ -236,7 +236,8 @@ Result<std::string> TrashReader::Walk(const Scope& scope, std::string_view curso
   if (scope.depth == v1::ListTrashRequest::DIRECTORY) {
     directories.assign(tops_.lower_bound(first), tops_.end());
   } else {
-    RETURN_IF_ERROR(view_.Scan(kTrashedDirectoryPrefix, TrashedDirectoryKey(first), add));
+    RETURN_IF_ERROR(
+        view_.Scan(schema::kTrashedDirectoryPrefix, schema::TrashedDirectoryKey(first), add));
   }
   for (const InodeId directory : directories) {
     if (work_ >= kTrashRowsPerPage && directory != directories.front()) {

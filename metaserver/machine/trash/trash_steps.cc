@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/rows/add_event.h"
 #include "metaserver/machine/trash/deletion_gaps.h"
 #include "metaserver/machine/trash/trash_entries.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -59,8 +59,8 @@ class TrashPurge {
   Status Collect(bool is_large) {
     v1::TrashBooks::Queue& queue = TrashQueueOf(is_large, txn_);
     if (queue.rows() == 0) return OkStatus();
-    const std::string prefix = TrashQueuePrefix(is_large);
-    const std::string from = TrashQueueKey(is_large, queue.first_due_ms(), 0);
+    const std::string prefix = schema::TrashQueuePrefix(is_large);
+    const std::string from = schema::TrashQueueKey(is_large, queue.first_due_ms(), 0);
     queue.set_first_due_ms(UINT64_MAX);
     uint64_t left = std::min<uint64_t>(queue.rows(), kTrashEntriesPerPurge + 1);
     return txn_.Scan(prefix, from, [&](std::string_view key, std::string_view value) {
@@ -77,7 +77,7 @@ class TrashPurge {
   // Returns false if the row stays for another purge.
   Result<bool> Remove(Row& row) {
     const InodeId directory(row.queued.directory());
-    std::string key = TrashQueueKey(row.is_large, row.due_ms, row.id);
+    std::string key = schema::TrashQueueKey(row.is_large, row.due_ms, row.id);
     if (row.queued.is_remainder()) {
       ASSIGN_OR_RETURN(const bool is_empty, RemoveInside(directory, *row.queued.mutable_name()));
       if (!is_empty) {
@@ -143,7 +143,7 @@ void RecountTrash(const v1::TrashCommand::Recount& recount, MetadataTransaction&
     v1::TrashSums& sums = *TrashBooksOf(txn).mutable_sums();
     sums.set_disk_bytes(sums.disk_bytes() - kept->disk_bytes() + file.disk_bytes());
     kept->set_disk_bytes(file.disk_bytes());
-    txn.Put(TrashedInodeKey(InodeId(file.inode())), *kept);
+    txn.Put(schema::TrashedInodeKey(InodeId(file.inode())), *kept);
   }
 }
 

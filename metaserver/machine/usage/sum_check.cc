@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "metaserver/machine/usage/sums.h"
 #include "namespace/rows/scan_rows.h"
 

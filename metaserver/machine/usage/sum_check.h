@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/read_view.h"
 
 namespace cairn {

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/usage/incomplete_links.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/scan_rows.h"
 #include "permissions/access.h"
 

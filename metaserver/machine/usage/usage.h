@@ -3,6 +3,7 @@
 
 #include "cairn/v1/files.pb.h"
 #include "common/status.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/read_view.h"
 
 namespace cairn {

@@ -31,6 +31,24 @@ TEST(CommandTableTest, EveryCommandHasARow) {
   }
 }
 
+TEST(CommandTableTest, RuleQ2QuotasRefuseOnlyWhatACallerStillWaitsFor) {
+  v1::Command command;
+  const auto rules = [&] {
+    const Operation row = TraitsOf(command).operation;
+    return std::pair(row.quota, row.freeze);
+  };
+  command.mutable_set_attributes()->set_size(1);
+  EXPECT_EQ(rules(), std::pair(QuotaRule::kNoQuota, FreezeRule::kFreeze));
+  command.mutable_set_attributes()->set_gid(1);
+  EXPECT_EQ(rules(), std::pair(QuotaRule::kQuota, FreezeRule::kFreeze));
+  command.mutable_transact();
+  EXPECT_EQ(rules(), std::pair(QuotaRule::kQuota, FreezeRule::kFreeze));
+  command.mutable_transact()->set_is_expiry(true);
+  EXPECT_EQ(rules(), std::pair(QuotaRule::kNoQuota, FreezeRule::kNoFreeze));
+  command.mutable_commit_changes();
+  EXPECT_EQ(rules(), std::pair(QuotaRule::kNoQuota, FreezeRule::kNoFreeze));
+}
+
 TEST(CommandTableTest, RuleM3EveryCommandWithARequestIdRunsOnce) {
   const auto* operations = v1::Command::descriptor()->FindOneofByName("operation");
   int with_id = 0;

@@ -1,10 +1,9 @@
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/rows/replies.h"
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
-#include "metaserver/machine/apply/command_table.h"
 #include "metaserver/machine/rows/coordination_bug.h"
 
 namespace cairn {
@@ -74,10 +73,6 @@ v1::Outcome OutcomeOf(const v1::ReplyRecord& reply) {
 
 }  // namespace
 
-const v1::RequestId* RequestIdOf(const v1::Command& command) {
-  return TraitsOf(command).request_id;
-}
-
 Result<std::optional<v1::Outcome>> FindReply(const v1::RequestId& id, MetadataTransaction& txn) {
   const SessionId session_id(id.session());
   ASSIGN_OR_RETURN(auto session, LoadRow<v1::SessionRecord>(txn, schema::SessionKey(session_id)));
@@ -91,14 +86,6 @@ Result<std::optional<v1::Outcome>> FindReply(const v1::RequestId& id, MetadataTr
   std::optional<v1::Outcome> outcome;
   if (reply) outcome = OutcomeOf(*reply);
   return outcome;
-}
-
-bool HasReply(const ReadView& view, const v1::Command& command) {
-  const v1::RequestId* id = RequestIdOf(command);
-  if (id == nullptr || id->session() == 0) return false;
-  const auto reply =
-      LoadRow<v1::ReplyRecord>(view, schema::ReplyKey(SessionId(id->session()), id->sequence()));
-  return reply && *reply;
 }
 
 // The text of an error stays out: another version may word it otherwise, and the states would

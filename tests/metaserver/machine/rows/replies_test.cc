@@ -1,4 +1,4 @@
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/rows/replies.h"
 
 #include "tests/metaserver/machine/apply/namespace.h"
 

@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/rows/add_event.h"
 #include "metaserver/machine/rows/name_rows.h"
-#include "metaserver/machine/rows/operations.h"
 #include "metaserver/machine/usage/sums.h"
 
 namespace cairn {

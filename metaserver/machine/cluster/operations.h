@@ -1,6 +1,5 @@
-// Every change of the state, one function and one file each. Pure: what decides is in the command
-// and in the rows; no clock, no randomness, no I/O beyond the transaction (rule M7). A failed
-// operation may leave changes behind in the transaction; ApplyCommand takes them back.
+// The commands that change the cluster and its sessions, one function and one file each. A failed
+// one may leave changes in the transaction, which ApplyCommand rolls back.
 #pragma once
 
 #include "cairn/v1/command.pb.h"
@@ -23,21 +22,6 @@ Result<v1::Outcome> RaiseClusterVersion(const v1::Command& command, MetadataTran
 Result<v1::Outcome> SetExport(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> RemoveExport(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> KeepBooks(const v1::Command& command, MetadataTransaction& txn);
-
-// Quotas.
-Result<v1::Outcome> SetQuota(const v1::Command& command, MetadataTransaction& txn);
-// If allowances are in the way, it changes nothing, and its outcome has kBusy and names them.
-Result<v1::Outcome> ChangeAllowances(const v1::Command& command, MetadataTransaction& txn);
-Status EraseAllowances(SessionId session, MetadataTransaction& txn);
-
-// It has its own folder, metaserver/transactions.
-Result<v1::Outcome> Transact(const v1::Command& command, MetadataTransaction& txn);
-
-// Locks. Grant, refusal, wait and cancel are all commands (rule L8). Each tells in Outcome.woken
-// whose requests wait no longer because of it: session and sequence, one after the other.
-Result<v1::Outcome> Lock(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> CancelLock(const v1::Command& command, MetadataTransaction& txn);
-Result<v1::Outcome> BreakLock(const v1::Command& command, MetadataTransaction& txn);
 
 // Servers and placement. Each change of the map takes the next map version.
 Result<v1::Outcome> JoinServer(const v1::Command& command, MetadataTransaction& txn);

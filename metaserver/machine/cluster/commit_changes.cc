@@ -3,7 +3,8 @@
 #include <vector>
 
 #include "common/cluster_version.h"
-#include "metaserver/machine/rows/operations.h"
+#include "metaserver/machine/cluster/operations.h"
+#include "metaserver/machine/locks/operations.h"
 #include "namespace/delegation_bug.h"
 #include "namespace/operations/delegable.h"
 #include "namespace/operations/new_entry.h"

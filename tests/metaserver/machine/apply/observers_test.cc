@@ -1,4 +1,4 @@
-#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/apply/observers.h"
 
 #include <cstdio>
 #include <cstdlib>
@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/operations/parents.h"
 #include "tests/metaserver/machine/apply/books_test.h"
 
@@ -114,7 +115,7 @@ class RandomBooks {
   PathTree rebuilt_;
 };
 
-TEST(Bookkeeper, RuleM11SumsEqualAWalkAndTheFeedRebuildsTheTree) {
+TEST(CommandObservers, RuleM11SumsEqualAWalkAndTheFeedRebuildsTheTree) {
   const char* const seed = std::getenv("CAIRN_SEED");
   const char* const seeds = std::getenv("CAIRN_SEEDS");
   const uint64_t first = seed == nullptr ? 1 : std::strtoull(seed, nullptr, 10);
@@ -126,7 +127,7 @@ TEST(Bookkeeper, RuleM11SumsEqualAWalkAndTheFeedRebuildsTheTree) {
   }
 }
 
-TEST(Bookkeeper, WritesNothingBeforeTheUpgradeAndTellsHowFarTheCountIs) {
+TEST(CommandObservers, WritesNothingBeforeTheUpgradeAndTellsHowFarTheCountIs) {
   BooksNamespace fs(kBooksClusterVersion - 1);
   for (const char* path : {"/a", "/b", "/c"}) ASSERT_EQ(fs.MakeFile(path), Code::kOk);
   EXPECT_EQ(fs.Inode("/a").name(), "");

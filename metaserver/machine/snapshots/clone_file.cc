@@ -1,4 +1,4 @@
-#include "metaserver/machine/layers/clone_file.h"
+#include "metaserver/machine/snapshots/clone_file.h"
 
 #include <algorithm>
 
