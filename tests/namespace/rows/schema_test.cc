@@ -77,7 +77,7 @@ std::vector<std::string> KeysOfNoInode() {
   return {schema::StateKey(),
           schema::SessionKey(session),
           schema::ReplyKey(session, 1),
-          schema::LockRowOwnerKey(session, 1, kRowOwner),
+          schema::LockOwnerKey(session, 1, kRowOwner),
           schema::DelegationKey(session, kRowOwner),
           schema::PoolKey(PoolId(1)),
           schema::GroupKey(PgId(1)),
