@@ -1,6 +1,7 @@
 cairn_library(cairn_cli
   SOURCES
-    app.cc command_tree.cc completion.cc examples.cc help.cc manual.cc usage.cc version.cc
+    command_tree.cc completion.cc examples.cc help.cc manual.cc usage.cc verb.cc version.cc
+    app/app.cc app/debug_bundle.cc
     backup/backup_file.cc backup/backup_restore.cc
     backup/backup_save.cc backup/exported_directory.cc backup/meta_rebuild.cc
     chunkservers/chunkserver_view.cc chunkservers/chunkservers.cc chunkservers/disk_drain.cc
@@ -12,7 +13,7 @@ cairn_library(cairn_cli
     chunkservers/removal_loss.cc files/copies.cc files/risk_text.cc files/search_pages.cc
     monitoring/health_files.cc diagnosis/health_through_mount.cc
     connection/admin_client.cc connection/cluster_lookup.cc connection/server_processes.cc
-    connection/survey.cc connection/server_argument.cc
+    connection/fleet.cc connection/survey.cc connection/server_argument.cc
     coordination/contents.cc coordination/freeze.cc coordination/get_put.cc
     coordination/guarded_command.cc coordination/lock_run.cc coordination/queue_verbs.cc
     coordination/job_failure.cc coordination/lock_file.cc coordination/output_tail.cc
@@ -38,13 +39,13 @@ cairn_library(cairn_cli
     trash/undo_plan.cc trash/undo_run.cc trash/removed_parents.cc trash/undo_scope.cc
     metaservers/group_view.cc metaservers/meta_add.cc metaservers/meta_hash.cc
     metaservers/meta_ls.cc metaservers/meta_remove.cc metaservers/meta_transfer_leader.cc
-    monitoring/bench.cc monitoring/debug_bundle.cc
+    monitoring/bench.cc
     monitoring/events.cc monitoring/fsck.cc monitoring/fsck_ranges.cc monitoring/health.cc monitoring/log_level.cc
     monitoring/status.cc monitoring/top.cc
     mounts/export_verbs.cc mounts/lock_break.cc mounts/lock_ls.cc mounts/lock_target.cc
     mounts/mount.cc mounts/mount_places.cc mounts/mount_texts.cc mounts/session_evict.cc
     mounts/resume.cc mounts/session_ls.cc mounts/umount.cc mounts/umount_helper.cc
-    mounts/mount_sync.cc mounts/sync.cc
+    files/mount_sync.cc mounts/sync.cc
     output/interruption.cc output/output.cc output/progress_line.cc output/progress_report.cc
     output/quantities.cc output/watch.cc
     repair/repair_grace.cc
@@ -67,4 +68,4 @@ add_library(cairn_cli_bulk OBJECT backup/backup_format.cc files/change_text.cc m
 cairn_setup_target(cairn_cli_bulk)
 target_link_libraries(cairn_cli_bulk PRIVATE cairn_rpc nlohmann_json::nlohmann_json)
 target_link_libraries(cairn_cli PRIVATE cairn_cli_bulk)
-cairn_executable(cairn SOURCES main.cc DEPS cairn_cli)
+cairn_executable(cairn SOURCES app/main.cc DEPS cairn_cli)

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/chunkservers/disk_target.h"
+#include "cli/connection/admin_client.h"
 #include "cli/connection/cluster_lookup.h"
 #include "cli/output/output.h"
 #include "cli/usage.h"
@@ -34,10 +34,6 @@ void AddHumanReadableFlag(CLI::App& verb);
 // Unlike CLI11's own optional, it tells an empty value from a missing one.
 CLI::Option* AddTextOption(CLI::App& verb, const std::string& name,
                            std::optional<std::string>& value, const std::string& description);
-
-// A chunkserver's or a disk's id as the verb's argument.
-void AddServerArgument(CLI::App& verb, DiskTarget& server);
-void AddDiskArgument(CLI::App& verb, DiskTarget& disk);
 
 void AddClusterInitVerb(CLI::App& cluster, Action& chosen);
 void AddStatusVerb(CLI::App& app, Action& chosen);

@@ -1,4 +1,4 @@
-// How verbs find, name and change chunkservers.
+// How verbs describe and change chunkservers.
 #pragma once
 
 #include <cstdint>
@@ -7,25 +7,13 @@
 #include "cairn/v1/admin.pb.h"
 #include "cli/chunkservers/disk_target.h"
 #include "cli/connection/cluster_lookup.h"
+#include "cli/connection/fleet.h"
 #include "cli/output/output.h"
 #include "common/clock.h"
 #include "common/exit_code.h"
 #include "common/status.h"
 
 namespace cairn {
-
-struct Fleet {
-  v1::GetStatusResponse status;
-  bool led = false;  // a leader told: nobody else hears the chunkservers
-};
-
-// Of the metaserver whose word counts most. kUnavailable: it does not lead and knows nothing of
-// chunkservers.
-Result<Fleet> FetchFleet(const ClusterOptions& options);
-// The process it is a disk of: the id of its first disk. One of an older version is alone.
-uint32_t ChunkserverOf(const v1::ChunkserverStatus& disk);
-// Null: there is no such server.
-const v1::ChunkserverStatus* FindChunkserver(const v1::GetStatusResponse& status, uint32_t server);
 
 // "up", "silent 3.2 s", "draining", "maintenance until 2026-11-26 12:30:05", and together.
 std::string ServerStateText(const v1::ChunkserverStatus& server, WallTime now);

@@ -3,7 +3,9 @@
 #include <thread>
 #include <utility>
 
-#include "cli/chunkservers/chunkservers.h"
+#include "cli/connection/fleet.h"
+#include "cli/connection/server_argument.h"
+#include "cli/usage.h"
 
 namespace cairn {
 
@@ -54,6 +56,20 @@ Result<std::vector<uint32_t>> FetchDisks(AdminClient& client, const DiskTarget& 
   std::vector<uint32_t> ids;
   for (const v1::ChunkserverStatus& disk : disks) ids.push_back(disk.server());
   return ids;
+}
+
+void AddServerArgument(CLI::App& verb, DiskTarget& server) {
+  server.one_disk = false;
+  verb.add_option("server", server.argument, "Number or host, from 'cairn server ls'")
+      ->required()
+      ->check(ServerNumberOrHost());
+}
+
+void AddDiskArgument(CLI::App& verb, DiskTarget& disk) {
+  disk.one_disk = true;
+  verb.add_option("disk", disk.id, "Disk number, from 'cairn disk ls'")
+      ->required()
+      ->check(ListedNumberOf("disk", "disk ls"));
 }
 
 }  // namespace cairn

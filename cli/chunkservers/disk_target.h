@@ -2,6 +2,7 @@
 // ('cairn disk ...'). The cluster itself knows disks alone, and calls each of them a server.
 #pragma once
 
+#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -31,5 +32,9 @@ Result<std::vector<uint32_t>> FetchDisks(AdminClient& client, const DiskTarget& 
 // The same, each with all that is told of it.
 Result<std::vector<v1::ChunkserverStatus>> FetchDiskStatus(AdminClient& client,
                                                            const DiskTarget& target);
+
+// A chunkserver's or a disk's id as the verb's argument.
+void AddServerArgument(CLI::App& verb, DiskTarget& server);
+void AddDiskArgument(CLI::App& verb, DiskTarget& disk);
 
 }  // namespace cairn

@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "cli/tls/certificates.h"
 #include "common/file.h"
 #include "rpc/certificate.h"
 
@@ -113,6 +112,10 @@ LookupEnvironment LookupEnvironment::OfProcess() {
 Result<ClusterAccess> ParseClientConfig(const std::string& name, std::string_view text) {
   ASSIGN_OR_RETURN(const HostConfig config, HostConfig::Parse(ConfigKind::kClient, name, text));
   return AccessOfConfig(config);
+}
+
+TlsFiles CertificateFiles(const std::string& directory, const std::string& name) {
+  return {directory + "/ca.crt", directory + "/" + name + ".crt", directory + "/" + name + ".key"};
 }
 
 Result<TlsFiles> FindHostCertificates(const ClusterOptions& options,

@@ -65,4 +65,7 @@ std::string DirOption(const std::string& directory, const LookupEnvironment& env
 Result<std::string> DevDirectory(const std::string& directory,
                                  const LookupEnvironment& environment);
 
+// The paths of ca.crt, NAME.crt and NAME.key in `directory`.
+TlsFiles CertificateFiles(const std::string& directory, const std::string& name);
+
 }  // namespace cairn

@@ -3,7 +3,7 @@
 #include <map>
 
 #include "absl/strings/match.h"
-#include "cli/chunkservers/chunkservers.h"
+#include "cli/connection/fleet.h"
 #include "common/printable.h"
 #include "rpc/hello.h"
 

@@ -5,7 +5,7 @@
 #include "cli/coordination/transaction_caller.h"
 #include "cli/coordination/transaction_text.h"
 #include "cli/files/frozen_trees.h"
-#include "cli/mounts/mount_sync.h"
+#include "cli/files/mount_sync.h"
 #include "cli/verb.h"
 #include "common/printable.h"
 #include "common/units.h"

@@ -9,7 +9,7 @@
 #include "cli/coordination/guarded_command.h"
 #include "cli/coordination/lock_file.h"
 #include "cli/coordination/transaction_caller.h"
-#include "cli/mounts/mount_sync.h"
+#include "cli/files/mount_sync.h"
 #include "cli/verb.h"
 #include "common/mount_request.h"
 #include "common/mount_table.h"

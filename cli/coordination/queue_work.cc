@@ -16,7 +16,7 @@
 #include "cli/coordination/transaction_caller.h"
 #include "cli/coordination/transaction_text.h"
 #include "cli/coordination/worker_pool.h"
-#include "cli/mounts/mount_sync.h"
+#include "cli/files/mount_sync.h"
 #include "cli/verb.h"
 #include "common/backoff.h"
 #include "common/barriers.h"

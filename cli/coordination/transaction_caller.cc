@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "cli/coordination/transaction_paths.h"
-#include "cli/mounts/mount_sync.h"
+#include "cli/files/mount_sync.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
 

@@ -1,5 +1,6 @@
 #include "cli/dev/server_files.h"
 
+#include "cli/output/output.h"
 #include "cli/tls/certificates.h"
 
 namespace cairn {

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "cli/output/output.h"
 #include "common/config.h"
 #include "common/hash.h"
 
@@ -159,20 +160,6 @@ Status CheckSameShape(const Shape& shape, const ShapeFlags& flags, const std::st
                             "'cairn layout set -R DIRECTORY --copies N' changes it for new files"));
   return CheckSame("--min-active", shape.min_active, flags.min_active,
                    fmt::format("'cairn pool set --min-active N{}' changes it", dir_option));
-}
-
-std::string QuoteToml(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      quoted += {'\\', c};
-    } else if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) {
-      quoted += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
-    } else {
-      quoted += c;
-    }
-  }
-  return quoted + "\"";
 }
 
 std::string FormatShape(const Shape& shape) {

@@ -64,9 +64,6 @@ Status CheckSameShape(const Shape& shape, const ShapeFlags& flags,
 std::string FormatShape(const Shape& shape);
 Result<Shape> ParseShape(const std::string& name, std::string_view text);
 
-// A string in TOML's quotes.
-std::string QuoteToml(std::string_view text);
-
 // `count` TCP ports that nothing on 127.0.0.1 listens on, below the range that the kernel hands out
 // to outgoing connections: they are free again at the next start.
 Result<std::vector<uint16_t>> ChooseFreePorts(size_t count);

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cli/chunkservers/chunkservers.h"
+#include "cli/connection/fleet.h"
 #include "cli/files/space.h"
 #include "cli/verb.h"
 

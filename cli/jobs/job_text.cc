@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "cli/repair/repair_text.h"
+#include "cli/output/quantities.h"
 #include "common/printable.h"
 
 namespace cairn {

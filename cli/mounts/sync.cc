@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "cli/mounts/mount_sync.h"
+#include "cli/files/mount_sync.h"
 #include "cli/verb.h"
 #include "common/printable.h"
 

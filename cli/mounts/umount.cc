@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "cli/dev/process.h"
+#include "cli/files/mount_sync.h"
 #include "cli/mounts/mount_places.h"
-#include "cli/mounts/mount_sync.h"
 #include "cli/mounts/umount_blockers.h"
 #include "cli/verb.h"
 #include "common/mount_table.h"

@@ -6,8 +6,8 @@
 #include <filesystem>
 
 #include "absl/strings/numbers.h"
+#include "cli/files/mount_sync.h"
 #include "cli/files/owner_names.h"
-#include "cli/mounts/mount_sync.h"
 #include "common/printable.h"
 #include "common/proc_file.h"
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <thread>
 
-#include "cli/connection/survey.h"
-
 namespace cairn {
 
 namespace {
+constexpr std::chrono::milliseconds kInterruptPoll{50};
+
 // A signal handler reaches nothing else.
 volatile std::sig_atomic_t interrupted = 0;
 
@@ -31,7 +31,7 @@ Interruption::~Interruption() {
 bool Interruption::Rest(Duration time) const {
   const Deadline deadline = Deadline::After(time);
   while (interrupted == 0 && !deadline.Passed()) {
-    std::this_thread::sleep_for(std::min<Duration>(kRest, deadline.Left()));
+    std::this_thread::sleep_for(std::min<Duration>(kInterruptPoll, deadline.Left()));
   }
   return interrupted != 0;
 }

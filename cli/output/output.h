@@ -59,6 +59,9 @@ void PrintFailure(const Status& failure, ExitCode code, bool json, const Console
 // Replaces the characters that a terminal would act on with '?', except newlines and tabs.
 std::string WithoutControls(std::string text);
 
+// A string in TOML's quotes.
+std::string QuoteToml(std::string_view text);
+
 // Columns as wide as their widest cell, two blanks between. Colours do not count as width.
 class Table {
  public:

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "cli/repair/repair_text.h"
+#include "cli/output/quantities.h"
 
 namespace cairn {
 namespace {

@@ -56,17 +56,6 @@ uint64_t RepairBytesLeft(const v1::RepairRecord& repair) {
   return repair.total_bytes() - std::min(repair.total_bytes(), repair.done_bytes());
 }
 
-std::string TimeLeft(uint64_t seconds) {
-  const auto about = [seconds](uint64_t unit, const char* name) {
-    return fmt::format("about {} {}", (seconds + unit - 1) / unit, name);
-  };
-  if (seconds == 0) return "time left unknown";
-  if (seconds <= 90) return about(1, "s");
-  if (seconds <= 90 * 60) return about(60, "min");
-  if (seconds <= 48 * 3600) return about(3600, "h");
-  return about(86400, "d");
-}
-
 std::string ProgressBar(const v1::RepairRecord& repair) {
   return PercentBar(RepairPercent(repair));
 }

@@ -12,8 +12,6 @@ bool IsUnderWay(const v1::RepairRecord& repair);
 // To be copied, as far as is known.
 uint64_t RepairBytesLeft(const v1::RepairRecord& repair);
 
-// "about 40 s", "about 3 min", "about 5 h", "about 2 d", rounded up; "time left not known" for 0.
-std::string TimeLeft(uint64_t seconds);
 // "[##########----------] 50 %": 20 characters; never 100 % while groups are left.
 std::string ProgressBar(const v1::RepairRecord& repair);
 // "1.2 GiB left, 50.0 MiB/s, about 3 min": of the whole repair.

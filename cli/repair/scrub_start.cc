@@ -4,8 +4,8 @@
 #include <optional>
 #include <vector>
 
-#include "cli/chunkservers/chunkservers.h"
 #include "cli/connection/admin_client.h"
+#include "cli/connection/fleet.h"
 #include "cli/connection/server_argument.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"

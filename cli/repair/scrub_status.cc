@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cli/chunkservers/chunkservers.h"
+#include "cli/connection/fleet.h"
 #include "cli/repair/scrub_text.h"
 #include "cli/verb.h"
 

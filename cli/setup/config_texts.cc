@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "cli/dev/shape.h"
 #include "cli/output/output.h"
 
 namespace cairn {

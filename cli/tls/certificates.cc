@@ -197,10 +197,6 @@ bool SignBy(X509* issuer, EVP_PKEY* issuer_key, const CertificateRequest& reques
 }
 }  // namespace
 
-TlsFiles CertificateFiles(const std::string& directory, const std::string& name) {
-  return {directory + "/ca.crt", directory + "/" + name + ".crt", directory + "/" + name + ".key"};
-}
-
 Result<std::vector<std::string>> ListCertificates(const std::string& directory) {
   const Result<std::vector<std::string>> files = PosixFiles().List(directory);
   if (!files && files.error().code() == ErrorCode::kNotFound) {

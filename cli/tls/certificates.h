@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/connection/cluster_lookup.h"
 #include "common/status.h"
 #include "rpc/certificate.h"
 #include "rpc/tls.h"
@@ -69,9 +70,6 @@ Status EnsureAuthority(const std::string& directory, const std::string& common_n
 // `holder` is the common name. kNotFound: the directory has no authority.
 Result<TlsFiles> EnsureCertificate(const std::string& directory, const std::string& name,
                                    const std::string& holder, v1::Role role = v1::ROLE_NONE);
-
-// The paths alone.
-TlsFiles CertificateFiles(const std::string& directory, const std::string& name);
 
 // Returns each NAME that has a NAME.crt in `directory`, sorted and without "ca".
 Result<std::vector<std::string>> ListCertificates(const std::string& directory);

@@ -1,6 +1,6 @@
 cairn_test(cli_test
   SOURCES
-    app_test.cc examples_test.cc fake_group.cc usage_test.cc
+    app/app_test.cc examples_test.cc fake_group.cc usage_test.cc
     backup/backup_format_test.cc
     chunkservers/disk_verbs_test.cc chunkservers/server_drain_test.cc
     chunkservers/readmit_test.cc chunkservers/server_verbs_test.cc

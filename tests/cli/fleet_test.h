@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/app.h"
+#include "cli/app/app.h"
 #include "tests/cli/fake_group.h"
 
 namespace cairn {

@@ -7,7 +7,7 @@
 #include <csignal>
 #include <sstream>
 
-#include "cli/app.h"
+#include "cli/app/app.h"
 #include "cli/dev/clients.h"
 #include "cli/dev/server_files.h"
 #include "cli/dev/servers.h"

@@ -4,7 +4,7 @@
 
 #include <sstream>
 
-#include "cli/app.h"
+#include "cli/app/app.h"
 #include "tests/cli/fake_group.h"
 #include "tests/cli/surveys.h"
 

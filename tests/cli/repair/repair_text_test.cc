@@ -30,15 +30,6 @@ TEST(RepairTextTest, ARepairIsUnderWayFromItsStartToItsEnd) {
   EXPECT_FALSE(IsUnderWay(repair));
 }
 
-TEST(RepairTextTest, TimeLeftIsRoundedUp) {
-  EXPECT_EQ(TimeLeft(0), "time left unknown");
-  EXPECT_EQ(TimeLeft(1), "about 1 s");
-  EXPECT_EQ(TimeLeft(90), "about 90 s");
-  EXPECT_EQ(TimeLeft(121), "about 3 min");
-  EXPECT_EQ(TimeLeft(90 * 60 + 1), "about 2 h");
-  EXPECT_EQ(TimeLeft(49 * 3600), "about 3 d");
-}
-
 TEST(RepairTextTest, TheBarHasTwentyCharacters) {
   EXPECT_EQ(ProgressBar(Half()), "[##########----------] 50 %");
   EXPECT_EQ(ProgressBar(v1::RepairRecord()), "[--------------------] 0 %");

@@ -3,7 +3,7 @@
 
 #include <sstream>
 
-#include "cli/app.h"
+#include "cli/app/app.h"
 #include "tests/cli/fake_group.h"
 #include "tests/cli/fleet_test.h"
 

@@ -2,7 +2,7 @@
 
 #include <sstream>
 
-#include "cli/app.h"
+#include "cli/app/app.h"
 #include "cli/setup/config_texts.h"
 #include "tests/cli/scratch_directory.h"
 

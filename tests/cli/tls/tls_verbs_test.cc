@@ -3,7 +3,7 @@
 
 #include <sstream>
 
-#include "cli/app.h"
+#include "cli/app/app.h"
 #include "cli/tls/certificates.h"
 #include "rpc/tls_credentials.h"
 #include "tests/cli/scratch_directory.h"

@@ -1,4 +1,4 @@
-#include "cli/app.h"
+#include "cli/app/app.h"
 
 #include <gmock/gmock.h>
 

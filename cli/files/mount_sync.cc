@@ -1,4 +1,4 @@
-#include "cli/mounts/mount_sync.h"
+#include "cli/files/mount_sync.h"
 
 #include <grp.h>
 #include <sys/mman.h>

@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "cli/app.h"
+#include "cli/app/app.h"
 #include "cli/connection/server_processes.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_report.h"

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <iostream>
 
-#include "cli/app.h"
+#include "cli/app/app.h"
 #include "cli/mounts/umount_helper.h"
 
 namespace {
