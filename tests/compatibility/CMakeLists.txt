@@ -1,3 +1,5 @@
+add_subdirectory(command_log)
+
 cairn_suite(compatibility_proto_contract ci 4 COMMAND proto_contract_test.py)
 cairn_suite(compatibility_stored_cluster ci 2 COMMAND stored_cluster_test.py)
 cairn_suite(compatibility_stored_rebuild full 2 COMMAND stored_rebuild_test.py)
