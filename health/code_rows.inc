@@ -40,4 +40,5 @@
 {"QUOTA_NEARLY_FULL", "warning", "", "Check 'cairn quota ls'. Delete files or raise the limit. Manual: operations/quotas.md", "A quota is 90 % used, or in its soft limit's grace period", true},
 {"QUOTA_FULL", "warning", "", "Check 'cairn quota ls'. Delete files or raise the limit. Manual: operations/quotas.md", "A quota is exhausted", true},
 {"TRASH_PURGED_EARLY", "warning", "", "Free space, add disks or shorten retention.", "Space is low, so the trash is purged early", true},
+{"TASK_STUCK", "warning", "", "Check the metaserver's disk, and search its log for 'task failed'. Restart it if the task does not recover.", "A metaserver's background task has hung or kept failing for 5 minutes", false},
 {"SNAPSHOT_MISSED", "warning", "", "Fix the cause. The schedule retries automatically. Manual: operations/snapshots.md", "Scheduled snapshot creation or pruning failed", true},

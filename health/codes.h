@@ -45,6 +45,7 @@ enum class HealthCode {
   kQuotaNearlyFull,
   kQuotaFull,
   kTrashPurgedEarly,
+  kTaskStuck,
   kSnapshotMissed,
 };
 

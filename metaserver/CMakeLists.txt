@@ -23,7 +23,7 @@ cairn_library(cairn_meta_assets SOURCES ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
 target_link_libraries(cairn_meta_api PUBLIC cairn_meta_assets)
 
 cairn_library(cairn_metaserver_wiring
-  SOURCES metaserver_config.cc server.cc service_report.cc
+  SOURCES group_watch.cc metaserver_config.cc server.cc service_report.cc services.cc storage.cc
   DEPS cairn_meta_api cairn_grpc)
 cairn_executable(cairn-metaserver
   SOURCES main.cc

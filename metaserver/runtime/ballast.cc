@@ -29,16 +29,18 @@ bool IsDiskFull(const DiskSpace& disk) {
 
 }  // namespace
 
-void Ballast::Tend() {
+Duration Ballast::Tend() {
   const Result<DiskSpace> disk = files_.Space(directory_).map(WithInodesAsRoom);
-  if (!disk || disk->total_bytes == 0) return;
-  thread_.SetPeriod(disk->available_bytes >= kRoomyBytes ? kTendRoomyDiskEvery : kTendEvery);
-  if (IsDiskFull(*disk)) return GiveUp(disk->available_bytes);
-  if (is_whole_ || !next_attempt_.Passed()) return;
-  const uint64_t size_bytes = SizeFor(*disk);
-  // The file takes twice its size for a moment, and the stores need some room meanwhile.
-  const uint64_t needed_bytes = MetadataReserveOf(disk->total_bytes) + size_bytes;
-  if (disk->available_bytes >= std::max(needed_bytes, 3 * size_bytes)) Take(size_bytes);
+  if (!disk || disk->total_bytes == 0) return kTendEvery;
+  if (IsDiskFull(*disk)) {
+    GiveUp(disk->available_bytes);
+  } else if (!is_whole_ && next_attempt_.Passed()) {
+    const uint64_t size_bytes = SizeFor(*disk);
+    // The file takes twice its size for a moment, and the stores need some room meanwhile.
+    const uint64_t needed_bytes = MetadataReserveOf(disk->total_bytes) + size_bytes;
+    if (disk->available_bytes >= std::max(needed_bytes, 3 * size_bytes)) Take(size_bytes);
+  }
+  return disk->available_bytes >= kRoomyBytes ? kTendRoomyDiskEvery : kTendEvery;
 }
 
 void Ballast::GiveWay() {
@@ -64,14 +66,6 @@ void Ballast::Take(uint64_t size_bytes) {
   if (!taken.ok()) LOG_WARN("cannot reserve emergency disk space error={}", taken);
   is_whole_ = true;  // or cannot be: this is not tried again
   if (is_given_up_.exchange(false)) LOG_INFO("disk space is available again");
-}
-
-void Ballast::Start() {
-  thread_.Start("ballast", kTendEvery, [this] { Tend(); });
-}
-
-void Ballast::Stop() {
-  thread_.Stop();
 }
 
 }  // namespace cairn

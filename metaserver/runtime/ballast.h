@@ -8,7 +8,6 @@
 
 #include "common/clock.h"
 #include "common/file.h"
-#include "common/periodic_thread.h"
 
 namespace cairn {
 
@@ -17,16 +16,11 @@ class Ballast {
   // `files` must outlive it.
   Ballast(FileSystem& files, const std::string& directory)
       : files_(files), directory_(directory), path_(directory + "/ballast") {}
-  ~Ballast() { Stop(); }
 
-  // Looks at the disk: makes the file, or removes it. Not beside Start().
-  void Tend();
+  // Looks at the disk: makes the file, or removes it. Returns the time until the next call.
+  Duration Tend();
   // Removes it if the disk is full: before a server starts, which writes a little.
   void GiveWay();
-
-  // Tends on a thread of its own: every second, and more often when little room is left.
-  void Start();
-  void Stop();
 
   // The room is for those who remove something: nothing else is to be taken. Thread-safe.
   bool is_given_up() const { return is_given_up_; }
@@ -41,7 +35,6 @@ class Ballast {
   bool is_whole_ = false;                                      // confined to whoever tends
   Deadline next_attempt_ = Deadline::After(Duration::zero());  // the same
   std::atomic<bool> is_given_up_{false};
-  PeriodicThread thread_;
 };
 
 }  // namespace cairn

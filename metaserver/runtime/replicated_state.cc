@@ -15,6 +15,7 @@
 #include "metaserver/machine/apply/replies.h"
 #include "metaserver/machine/apply/required_version.h"
 #include "metaserver/machine/snapshots/past_view.h"
+#include "metaserver/runtime/countdown.h"
 #include "metaserver/runtime/inode_allocator.h"
 #include "metaserver/runtime/state_marks.h"
 #include "metaserver/store/cached_view.h"
@@ -429,13 +430,13 @@ Status AppliedState::Install(const raft::SnapshotPoint& point, RowSource& rows) 
 }  // namespace
 
 Result<v1::Outcome> ReplicatedState::ProposeAndWait(v1::Command command) {
-  absl::Notification finished;
+  const auto finished = std::make_shared<Countdown>(1);
   Result<v1::Outcome> outcome;
-  Propose(std::move(command), [&](Result<v1::Outcome> result) {
+  Propose(std::move(command), [&outcome, finished](Result<v1::Outcome> result) {
     outcome = std::move(result);
-    finished.Notify();
+    finished->Done();
   });
-  finished.WaitForNotification();  // the log answers every proposal, be it with a failure
+  finished->Wait();  // the log answers every proposal, be it with a failure
   return outcome;
 }
 

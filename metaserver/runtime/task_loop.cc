@@ -4,22 +4,19 @@
 #include <utility>
 
 namespace cairn {
-namespace {
 
-constexpr Duration kNoTaskDue = std::chrono::hours(24);
-
-}  // namespace
+TaskLoop::TaskLoop(TaskScheduler& scheduler, std::string name)
+    : clock_(scheduler.clock()),
+      task_(scheduler.Add(std::move(name), {TaskScope::kOnDemand}, [this] { return RunOnce(); })) {
+  scheduler.OnStop([this] { Stop(); });
+}
 
 void TaskLoop::RunAfter(Duration delay, Task task) {
   absl::ReleasableMutexLock lock(&mu_);
   tasks_.emplace(clock_.Now() + delay, std::move(task));
   const bool is_stopped = is_stopped_;
   lock.Release();
-  is_stopped ? void(RunOnce()) : thread_.TickWithin(delay);
-}
-
-void TaskLoop::Start() {
-  thread_.Start("snapshots", Duration::zero(), [this] { thread_.SetPeriod(RunOnce()); });
+  is_stopped ? void(RunOnce()) : task_.RunWithin(delay);
 }
 
 TaskLoop::Task TaskLoop::TakeDue() {
@@ -33,15 +30,16 @@ Duration TaskLoop::RunOnce() {
   while (Task task = TakeDue()) {
     mu_.Unlock();
     std::exchange(task, nullptr)();  // What it holds may bring tasks when it goes.
+    task_.NoteProgress();
     mu_.Lock();
   }
   is_running_ = false;
-  if (tasks_.empty()) return kNoTaskDue;
-  return std::clamp(tasks_.begin()->first - clock_.Now(), Duration::zero(), kNoTaskDue);
+  task_.SetBacklog(tasks_.size());
+  if (tasks_.empty()) return kUntilWoken;
+  return std::clamp(tasks_.begin()->first - clock_.Now(), Duration::zero(), kUntilWoken);
 }
 
 void TaskLoop::Stop() {
-  thread_.Stop();
   {
     absl::MutexLock lock(&mu_);
     is_stopped_ = true;

@@ -1,5 +1,4 @@
-// Runs tasks one after another, so that what they share needs no lock. Its thread sleeps while none
-// is due.
+// Runs short steps one after another in one scheduled task, so that what they share needs no lock.
 #pragma once
 
 #include <functional>
@@ -8,7 +7,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/clock.h"
-#include "common/periodic_thread.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -17,22 +16,20 @@ class TaskLoop {
  public:
   using Task = std::function<void()>;
 
-  explicit TaskLoop(const Clock& clock) : clock_(clock) {}
+  TaskLoop(TaskScheduler& scheduler, std::string name);
 
   // Tasks that are due at the same time run in the order in which they came.
   void Post(Task task) { RunAfter(Duration::zero(), std::move(task)); }
   void RunAfter(Duration delay, Task task);
 
-  // Without the thread, as in tests, somebody else has to call RunOnce().
-  void Start();
   // Runs what is due, and returns the time until there is more.
   Duration RunOnce();
-  // From now on each task runs at once on the thread that brings it, still one after another. So a
-  // task that repeats itself must look at IsStopped().
-  void Stop();
+  // Once the scheduler stops, each step runs at once on the thread that posts it, still one after
+  // another. So a step that repeats itself must check this.
   bool IsStopped() const;
 
  private:
+  void Stop();
   // Returns null if nothing is due.
   Task TakeDue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -41,7 +38,7 @@ class TaskLoop {
   std::multimap<BootTime, Task> tasks_ ABSL_GUARDED_BY(mu_);
   bool is_running_ ABSL_GUARDED_BY(mu_) = false;
   bool is_stopped_ ABSL_GUARDED_BY(mu_) = false;
-  PeriodicThread thread_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

@@ -277,6 +277,13 @@ groups:
         annotations:
           summary: "A snapshot schedule is failing."
           description: "Fix the cause. The schedule retries automatically. Manual: operations/snapshots.md"
+      - alert: CairnTaskStuck
+        expr: max by (job) (cairn_health_items{code="TASK_STUCK"}) > 0
+        for: 5m
+        labels: {code: TASK_STUCK, severity: warning}
+        annotations:
+          summary: "A background task of a metaserver is stuck."
+          description: "Check the metaserver's disk, and search its log for 'task failed'. Restart it if the task does not recover."
       - alert: CairnTrashPurgedEarly
         expr: max by (job) (cairn_health_items{code="TRASH_PURGED_EARLY"}) > 0
         for: 15m

@@ -1,7 +1,7 @@
 cairn_test(cairn_metaserver_state_test
   SOURCES runtime/ballast_test.cc runtime/disk_reserve_test.cc runtime/inode_allocator_test.cc
-          runtime/replicated_state_test.cc
-  DEPS cairn_meta_api)
+          runtime/replicated_state_test.cc runtime/task_scheduler_test.cc
+  DEPS cairn_meta_runtime)
 # The cluster part of the metaserver: its own binary, sources where they mirror the tree.
 cairn_test(cairn_metacluster_test
   SOURCES reports/fsck/chunk_check_test.cc reports/fsck/compare_chunks_test.cc api/admin/chunk_lookup_test.cc
@@ -22,7 +22,7 @@ cairn_test(cairn_metacluster_test
           placement/target_loads_test.cc api/admin/admin_service_test.cc api/admin/layout_admin_test.cc
           api/admin/leader_call_test.cc api/admin/lock_admin_test.cc api/admin/server_admin_test.cc
           ../raft/node_group.cc api/admin/service_gate_test.cc api/admin/cluster_birth_test.cc
-          api/admin/cluster_service_test.cc metaserver_config_test.cc ../common/data_directory_test.cc
+          api/admin/cluster_service_test.cc ../common/data_directory_test.cc
           runtime/chunkserver_disks_test.cc placement/plan_moves_standing_test.cc runtime/map_pages_test.cc
           leader/disks/move_monitor_test.cc placement/disk_ranking_test.cc placement/failure_domains_test.cc
           placement/id_table_test.cc placement/plan_balance_test.cc
@@ -51,7 +51,7 @@ cairn_test(cairn_layer_reclaim_test
   DEPS cairn_meta_api)
 # A binary of its own: gRPC is slow to link.
 cairn_test(cairn_metaserver_server_test
-  SOURCES server_test.cc service_report_test.cc
+  SOURCES metaserver_config_test.cc server_test.cc service_report_test.cc
   DEPS cairn_metaserver_wiring cairn_test_certificates)
 cairn_test(cairn_backup_test
   SOURCES api/backup/backup_service_test.cc api/backup/restore_plan_test.cc leader/disks/fake_state.cc
@@ -59,7 +59,7 @@ cairn_test(cairn_backup_test
           api/backup/directory_export_test.cc leader/group/successor_watch_test.cc leader/group/space_handover_test.cc
   DEPS cairn_meta_api)
 cairn_test(cairn_books_test
-  SOURCES machine/apply/bookkeeper_test.cc leader/accounting/books_admin_test.cc leader/accounting/change_feed_test.cc
+  SOURCES machine/apply/bookkeeper_test.cc api/admin/books_admin_test.cc leader/accounting/change_feed_test.cc
           machine/feed/feed_reader_test.cc machine/usage/usage_test.cc machine/apply/namespace.cc
           api/metadata/files_handlers_test.cc api/metadata/service_test.cc api/admin/quota_admin_test.cc
           machine/quotas/quota_keeper_test.cc api/metadata/quota_handlers_test.cc
@@ -67,11 +67,11 @@ cairn_test(cairn_books_test
 cairn_test(cairn_dashboard_test
   SOURCES reports/overview/activity_test.cc reports/overview/cluster_metrics_test.cc api/dashboard/dashboard_test.cc
           reports/overview/group_health_test.cc reports/overview/history_test.cc reports/overview/redundancy_test.cc
-          reports/overview/tree_sums_test.cc
+          reports/overview/tree_sums_test.cc reports/health/task_health_test.cc
   DEPS cairn_meta_api)
 cairn_test(cairn_jobs_test
   SOURCES machine/jobs/tree_job_steps_test.cc machine/apply/namespace.cc
-  DEPS cairn_meta_api)
+  DEPS cairn_meta_machine)
 cairn_test(cairn_operations_test
   SOURCES machine/cluster/activate_groups_test.cc machine/apply/apply_test.cc machine/locks/break_lock_test.cc
           machine/locks/cancel_lock_test.cc machine/locks/lock_test.cc machine/locks/lock_cycle_test.cc
@@ -85,7 +85,7 @@ cairn_test(cairn_operations_test
           machine/cluster/set_settings_test.cc machine/cluster/start_scrub_test.cc machine/cluster/update_groups_test.cc
           machine/cluster/raise_cluster_version_test.cc machine/cluster/remove_export_test.cc
           machine/apply/required_version_test.cc machine/cluster/set_export_test.cc
-  DEPS cairn_meta_api)
+  DEPS cairn_meta_machine)
 cairn_test(cairn_metadata_service_test
   SOURCES api/metadata/attribute_handlers_test.cc api/metadata/batch_check_test.cc api/metadata/cluster_handlers_test.cc
           leader/proposals/delegation_grants_test.cc api/metadata/delegation_handlers_test.cc
@@ -100,16 +100,17 @@ cairn_test(cairn_metadata_service_test
 cairn_test(cairn_snapshot_service_test
   SOURCES api/metadata/clone_handlers_test.cc api/metadata/service_test.cc api/metadata/snapshot_handlers_test.cc
           api/metadata/token_handlers_test.cc leader/snapshots/schedules_test.cc leader/snapshots/snapshot_taker_test.cc
+          api/assembly/metaserver_core_test.cc
   DEPS cairn_meta_api)
 cairn_test(cairn_sessions_test
   SOURCES runtime/admission_test.cc leader/sessions/lease_recalls_test.cc leader/sessions/lease_table_test.cc
           leader/sessions/notices_test.cc leader/sessions/session_table_test.cc leader/sessions/lease_ranges_test.cc
           leader/sessions/range_table_test.cc leader/sessions/lease_waits_test.cc
-  DEPS cairn_meta_api)
+  DEPS cairn_meta_leader)
 cairn_test(cairn_metadata_store_test
   SOURCES store/kv_store_test.cc store/leveldb_store_test.cc store/memory_store_test.cc store/state_home_test.cc
           store/view_rows_test.cc store/cached_view_test.cc store/state_damage_test.cc ../common/file_damage.cc
-  DEPS cairn_meta_api)
+  DEPS cairn_meta_store)
 cairn_test(cairn_transactions_test
   SOURCES leader/transactions/coordination_test.cc leader/transactions/expirer_test.cc
           machine/transactions/request_check_test.cc machine/transactions/transact_test.cc

@@ -62,17 +62,18 @@ class GroupLog final : public ReplicatedLog {
 
 struct GroupMember {
   explicit GroupMember(const Clock& clock)
-      : state(Open(clock)),
+      : tasks(clock),
+        state(Open(clock)),
         sessions(clock),
         admission(*state),
         tokens(*state, admission, clock),
         notices(clock),
         leases(clock, notices),
-        service(*state, sessions, notices, leases, cluster, cluster, tokens),
+        service(*state, sessions, notices, leases, cluster, cluster, tokens, tasks),
         gate(MakeServiceGate(handlers, *state, nullptr, nullptr, nullptr)) {
     state->OnAdmissionChange(
         [this](bool shown) { shown ? admission.EndChange() : admission.BeginChange(); });
-    state->OnBatchApplied([this] { service.coordination().NoteApplied(); });
+    tasks.Follow(*state);
     service.Register(handlers);
   }
 
@@ -88,6 +89,7 @@ struct GroupMember {
   FakeClusterView cluster;
   GroupLog* log = nullptr;
   size_t applied = 0;
+  TaskScheduler tasks;
   const std::unique_ptr<ReplicatedState> state;
   SessionTable sessions;
   AdmissionCache admission;
@@ -175,7 +177,8 @@ class MemoryGroup {
     for (const std::unique_ptr<GroupMember>& member : members_) {
       member->service.keeper().TendLeases(passed_fences_);
       member->service.keeper().ExpireSilentSessions();
-      member->service.coordination().RunOnce();
+      member->tasks.RunNow("expiry");
+      member->tasks.RunNow("queue-waiters");
       member->service.coordination().freshness().Tick();
     }
   }

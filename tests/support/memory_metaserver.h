@@ -17,13 +17,14 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
  public:
   MemoryMetaserver(std::vector<LogEntry>& entries, const Clock& clock, Term term,
                    std::unique_ptr<DiskReserve> reserve = nullptr, const NewCluster& cluster = {})
-      : state_(Open(entries, clock, std::move(reserve))),
+      : tasks_(clock),
+        state_(Open(entries, clock, std::move(reserve))),
         sessions_(clock),
         admission_(*state_),
         tokens_(*state_, admission_, clock),
         notices_(clock),
         leases_(clock, notices_),
-        service_(*state_, sessions_, notices_, leases_, *this, *this, tokens_) {
+        service_(*state_, sessions_, notices_, leases_, *this, *this, tokens_, tasks_) {
     state_->OnAdmissionChange(
         [this](bool shown) { shown ? admission_.EndChange() : admission_.BeginChange(); });
     service_.keeper().OnLeadership(term);
@@ -71,6 +72,7 @@ class MemoryMetaserver final : private ClusterSpace, private PlacementGroups {
 
   std::atomic<bool> near_full_{false};
   MemoryLog* log_ = nullptr;
+  TaskScheduler tasks_;
   const std::unique_ptr<ReplicatedState> state_;
   SessionTable sessions_;
   AdmissionCache admission_;

@@ -13,6 +13,7 @@
 #include "metaserver/reports/health/health.h"
 #include "metaserver/reports/health/room_census.h"
 #include "metaserver/reports/health/schedule_health.h"
+#include "metaserver/reports/health/task_health.h"
 #include "metaserver/reports/search/file_census.h"
 #include "metaserver/reports/search/lock_listing.h"
 #include "metaserver/reports/search/where.h"
@@ -143,6 +144,10 @@ Result<v1::GetHealthResponse> AdminService::GetHealth() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
   v1::GetHealthResponse response;
   for (v1::HealthItem& item : JudgeCertificates(*map)) *response.add_items() = std::move(item);
+  if (parts_.tasks != nullptr) {
+    auto items = DiagnoseTasks(parts_.tasks->Describe(), parts_.clock->Now());
+    for (v1::HealthItem& item : items) *response.add_items() = std::move(item);
+  }
   if (!parts_.state->Serves()) {  // chunkservers speak to the leader alone
     if (parts_.group->List().role() == "leader") {
       *response.add_items() = MakeHealthItem(HealthCode::kNewLeader, "metaservers",

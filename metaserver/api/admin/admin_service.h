@@ -24,6 +24,7 @@ namespace cairn {
 
 class FileCensus;
 class RoomCensus;
+class TaskScheduler;
 
 // Everything must outlive the dispatcher's use.
 struct AdminServiceParts {
@@ -49,6 +50,7 @@ struct AdminServiceParts {
   std::function<std::map<InodeId, std::string>()> schedule_troubles = nullptr;
   std::function<std::string()> trash_trouble = nullptr;  // See TrashPurger::FindTrouble().
   const HeldSpace* held_space = nullptr;
+  const TaskScheduler* tasks = nullptr;
 };
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts);

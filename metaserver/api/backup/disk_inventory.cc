@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "metaserver/leader/reclaim/countdown.h"
+#include "metaserver/runtime/countdown.h"
 
 namespace cairn {
 namespace {

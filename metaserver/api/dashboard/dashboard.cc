@@ -10,6 +10,7 @@
 #include "health/item.h"
 #include "metaserver/api/dashboard/assets.h"
 #include "metaserver/reports/health/room_census.h"
+#include "metaserver/reports/health/task_health.h"
 #include "metaserver/reports/overview/cluster_metrics.h"
 #include "metaserver/reports/overview/group_health.h"
 #include "metaserver/reports/search/file_census.h"
@@ -268,6 +269,7 @@ Status Dashboard::CheckReady() const {
 Probes Dashboard::MakeProbes() {
   const auto collect = [this](Scrape& scrape) {
     scrape.Add(*parts_.calls);
+    AddTaskMetrics(parts_.tasks->Describe(), parts_.tasks->clock().Now(), scrape);
     scrape.AddCounter("cairn_write_ranges_total",
                       "Byte-range leases granted to mounts that write to a file concurrently.",
                       static_cast<double>(parts_.leases->ranges_granted()));

@@ -9,6 +9,7 @@
 #include "absl/synchronization/mutex.h"
 #include "metaserver/api/dashboard/overview_service.h"
 #include "metaserver/leader/sessions/lease_table.h"
+#include "metaserver/runtime/task_scheduler.h"
 #include "monitoring/probes.h"
 #include "rpc/channel_pool.h"
 
@@ -26,16 +27,22 @@ struct DashboardParts {
   const OperationMetrics* calls = nullptr;
   int paths_shown = 0;  // Of each health item. Everybody who reaches the port may read them.
   const LeaseTable* leases = nullptr;
+  TaskScheduler* tasks = nullptr;
 };
 
 // Thread-safe. Its parts must outlive it.
 class Dashboard {
  public:
-  explicit Dashboard(const DashboardParts& parts) : parts_(parts) {}
+  explicit Dashboard(const DashboardParts& parts) : parts_(parts) {
+    parts.tasks->EverySecond("dashboard", TaskScope::kAlways, [this] {
+      Tick();
+      return OkStatus();
+    });
+  }
 
   HttpRoutes Routes();
   Probes MakeProbes();
-  // Keeps the history and the others' addresses up to date. Call it each second. It may block.
+  // Keeps the history and the others' addresses up to date. It may block.
   void Tick();
 
  private:

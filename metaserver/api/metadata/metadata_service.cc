@@ -10,35 +10,37 @@ namespace cairn {
 
 MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions, Notices& notices,
                                  LeaseTable& leases, const ClusterSpace& space,
-                                 PlacementGroups& groups, TokenIssuer& issuer)
-    : follower_(state, sessions, leases),
+                                 PlacementGroups& groups, TokenIssuer& issuer, TaskScheduler& tasks)
+    : tasks_(tasks),
+      follower_(state, sessions, leases),
       authorizer_(state, sessions, issuer),
       quotas_(state, sessions, notices, leases),
       proposer_(state, notices, leases, quotas_),
       replies_(state, leases, proposer_, follower_.removed()),
       tokens_(sessions, authorizer_, issuer),
       orphans_(state, sessions, leases, proposer_, replies_),
-      keeper_(state, sessions, notices, leases, follower_, proposer_),
+      keeper_(state, sessions, notices, leases, follower_, proposer_, tasks),
       grants_(state, sessions, leases, authorizer_, quotas_, proposer_.gate()),
       batches_(state, leases, authorizer_),
       feed_(std::make_unique<ChangeFeed>(state)),
       coordination_(std::make_unique<Coordination>(
-          Transactor::Parts{state, sessions, leases, proposer_, orphans_})),
-      snapshots_(
-          std::make_unique<Snapshots>(state, sessions.clock(), notices, leases, proposer_, space)),
-      tree_jobs_(std::make_unique<TreeJobRunner>(TreeJobRunner::Parts{
-          state, leases, proposer_, snapshots_->taker(), snapshots_->cold_files(), sessions.clock(),
-          sessions, orphans_, space, snapshots_->loop()})),
+          Transactor::Parts{state, sessions, leases, proposer_, orphans_}, tasks)),
+      snapshots_(std::make_unique<Snapshots>(state, tasks, notices, leases, proposer_, space)),
+      tree_jobs_(std::make_unique<TreeJobRunner>(
+          TreeJobRunner::Parts{state, leases, proposer_, snapshots_->taker(),
+                               snapshots_->cold_files(), sessions.clock(), sessions, orphans_,
+                               space, snapshots_->loop()},
+          tasks)),
       parts_{state,       sessions,    notices,     leases,        space,   groups,
              authorizer_, quotas_,     proposer_,   replies_,      tokens_, orphans_,
              keeper_,     grants_,     batches_,    loss_reports_, *feed_,  *coordination_,
-             *snapshots_, *tree_jobs_, user_health_} {}
+             *snapshots_, *tree_jobs_, user_health_} {
+  tasks.OnBatchApplied([this] { feed_->NoteApplied(); });
+  tasks.OnStop([this] { feed_->Stop(); });
+}
 
 MetadataService::~MetadataService() {
-  feed_->Stop();
-  coordination_->Stop();
-  tree_jobs_->Stop();
-  snapshots_->loop().Stop();
+  tasks_.Stop();
 }
 
 void MetadataService::Register(Dispatcher& dispatcher) const {

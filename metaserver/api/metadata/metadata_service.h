@@ -5,6 +5,7 @@
 
 #include "metaserver/api/metadata/handler_parts.h"
 #include "metaserver/leader/sessions/change_follower.h"
+#include "metaserver/runtime/task_scheduler.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
@@ -14,8 +15,8 @@ class MetadataService {
  public:
   MetadataService(ReplicatedState& state, SessionTable& sessions, Notices& notices,
                   LeaseTable& leases, const ClusterSpace& space, PlacementGroups& groups,
-                  TokenIssuer& issuer);
-  ~MetadataService();
+                  TokenIssuer& issuer, TaskScheduler& tasks);
+  ~MetadataService();  // Stops the scheduler.
 
   void Register(Dispatcher& dispatcher) const;
   // REQUIRES: no request is served yet.
@@ -26,9 +27,9 @@ class MetadataService {
   ChangeFeed& feed() { return *feed_; }
   Coordination& coordination() { return *coordination_; }
   Snapshots& snapshots() { return *snapshots_; }
-  TreeJobRunner& tree_jobs() { return *tree_jobs_; }
 
  private:
+  TaskScheduler& tasks_;
   ChangeFollower follower_;
   Authorizer authorizer_;
   QuotaWatch quotas_;

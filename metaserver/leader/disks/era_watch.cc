@@ -8,7 +8,6 @@
 namespace cairn {
 namespace {
 
-constexpr Duration kEraRest = std::chrono::hours(24);
 // Heartbeats wake the thread. These looks are for deadlines, and for disks that have gone.
 constexpr Duration kEraLookForWaiters = std::chrono::milliseconds(50);
 constexpr Duration kEraLook = std::chrono::milliseconds(500);
@@ -34,13 +33,19 @@ Status NoLeaderForEras() {
 
 }  // namespace
 
-void EraWatch::Start() {
-  thread_.Start("era-watch", kEraRest, [this] { Tick(); });
-  thread_.Wake();
+EraWatch::EraWatch(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry,
+                   AdmissionCache& admission, Prompt prompt, TaskScheduler& tasks)
+    : state_(state),
+      maps_(maps),
+      registry_(registry),
+      admission_(admission),
+      prompt_(std::move(prompt)),
+      clock_(tasks.clock()),
+      task_(tasks.Add("era-watch", {TaskScope::kAlways}, [this] { return Tick(); })) {
+  tasks.OnStop([this] { Stop(); });
 }
 
 void EraWatch::Stop() {
-  thread_.Stop();
   {
     absl::MutexLock lock(&mu_);
     is_stopped_ = true;
@@ -54,7 +59,7 @@ void EraWatch::Hear(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& 
   response.set_sync_era(progress_.flush);
   const bool is_new = tally_.Note(request);
   lock.Release();
-  if (is_new) thread_.Wake();
+  if (is_new) task_.Wake();
 }
 
 uint64_t EraWatch::Reached(Stage stage) {
@@ -72,7 +77,7 @@ void EraWatch::Await(Stage stage, uint64_t era, Deadline deadline,
   }
   waiters_.push_back({stage, era, deadline, std::move(done)});
   lock.Release();
-  thread_.Wake();
+  task_.Wake();
 }
 
 Eras::SyncCheck EraWatch::MakeSyncCheck(uint64_t era, uint64_t map_version) {
@@ -135,6 +140,7 @@ bool EraWatch::TellWaiters(const Status& failure) {
       waiters_.push_back(std::move(waiter));
     }
   }
+  task_.SetBacklog(waiters_.size());
   const bool any_waits = !waiters_.empty();
   lock.Release();
   for (const auto& [waiter, status] : ended) waiter.done(status);
@@ -142,9 +148,9 @@ bool EraWatch::TellWaiters(const Status& failure) {
 }
 
 void EraWatch::PromptLate() {
-  if (news_ == prompted_news_ && !prompt_again_.Passed()) return;
+  if (news_ == prompted_news_ && clock_.Now() < prompt_again_) return;
   prompted_news_ = news_;
-  prompt_again_ = Deadline::After(kPromptAgainAfter);
+  prompt_again_ = clock_.Now() + kPromptAgainAfter;
   absl::ReleasableMutexLock lock(&mu_);
   const std::vector<ServerId> late = progress_.late;
   lock.Release();
@@ -157,14 +163,13 @@ void EraWatch::PromptLate() {
   }
 }
 
-void EraWatch::Tick() {
+Duration EraWatch::Tick() {
   const Result<bool> is_behind = Advance();
   if (TellWaiters(internal::StatusOf(is_behind))) {
     PromptLate();
-    thread_.TickWithin(kEraLookForWaiters);
-  } else if (is_behind.value_or(state_.Serves())) {
-    thread_.TickWithin(kEraLook);
+    return kEraLookForWaiters;
   }
+  return is_behind.value_or(state_.Serves()) ? kEraLook : kUntilWoken;
 }
 
 }  // namespace cairn

@@ -8,37 +8,28 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "common/periodic_thread.h"
 #include "metaserver/leader/disks/era_tally.h"
 #include "metaserver/leader/sessions/eras.h"
 #include "metaserver/runtime/admission.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
-// Its thread sleeps while all eras are passed and synced. Thread-safe, except Tick().
+// Its task sleeps while all eras are passed and synced. Thread-safe, except Tick().
 class EraWatch final : public Eras {
  public:
   // Asks the disk for a heartbeat. It may wait for a connection until the deadline.
   using Prompt = std::function<void(const v1::ServerRecord& disk, Deadline deadline)>;
 
   EraWatch(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry,
-           AdmissionCache& admission, Prompt prompt)
-      : state_(state),
-        maps_(maps),
-        registry_(registry),
-        admission_(admission),
-        prompt_(std::move(prompt)) {}
-  ~EraWatch() override { Stop(); }
+           AdmissionCache& admission, Prompt prompt, TaskScheduler& tasks);
 
-  void Start();
-  // Those who wait, or come to wait later, get kNotLeader.
-  void Stop();
-  // The era or the leadership may have changed.
-  void NoteChange() { thread_.Wake(); }
+  // The era may have changed.
+  void NoteChange() { task_.Wake(); }
   // Takes what a welcome heartbeat says, and adds to its answer for which era the disk is to flush.
   void Hear(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& response);
-  // One look. The thread runs it, or a test instead of the thread.
-  void Tick();
+  // Returns the time until the next call.
+  Duration Tick();
 
   uint64_t Reached(Stage stage) override;
   void Await(Stage stage, uint64_t era, Deadline deadline,
@@ -47,6 +38,9 @@ class EraWatch final : public Eras {
   bool LostPowerSince(uint64_t map_version) override;
 
  private:
+  // Current and later waiters get kNotLeader.
+  void Stop();
+
   struct Waiter {
     Stage stage;
     uint64_t era;
@@ -65,16 +59,17 @@ class EraWatch final : public Eras {
   const ServerRegistry& registry_;
   AdmissionCache& admission_;
   const Prompt prompt_;
+  const Clock& clock_;
   absl::Mutex mu_;  // It is acquired before the registry's.
   EraTally tally_ ABSL_GUARDED_BY(mu_);
   EraProgress progress_ ABSL_GUARDED_BY(mu_);
   std::vector<Waiter> waiters_ ABSL_GUARDED_BY(mu_);
   bool is_stopped_ ABSL_GUARDED_BY(mu_) = false;
-  // These three are confined to the thread. The pairs are an era, and one to flush for.
+  // These three are confined to the task. The pairs are an era, and one to flush for.
   std::pair<uint64_t, uint64_t> news_;
   std::pair<uint64_t, uint64_t> prompted_news_;
-  Deadline prompt_again_ = Deadline::After(Duration::zero());
-  PeriodicThread thread_;
+  BootTime prompt_again_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

@@ -32,32 +32,22 @@ auto EssenceOf(const ServerView& view) {
 }  // namespace
 
 MemberMonitor::MemberMonitor(ReplicatedState& state, MapCache& maps, ServerRegistry& registry,
-                             const Clock& clock)
-    : state_(state), maps_(maps), registry_(registry), clock_(clock) {}
+                             TaskScheduler& tasks, std::function<void()> on_settled)
+    : state_(state),
+      maps_(maps),
+      registry_(registry),
+      clock_(tasks.clock()),
+      on_settled_(std::move(on_settled)),
+      task_(tasks.Add("member-monitor", {.scope = TaskScope::kAnyLeader, .retry = kLookEvery},
+                      [this] { return Run(); })) {}
 
-MemberMonitor::~MemberMonitor() {
-  Stop();
-}
-
-void MemberMonitor::Start(std::function<void()> on_settled) {
-  on_settled_ = std::move(on_settled);
-  thread_.Start("member-monitor", kLookEvery, [this] {
-    const Status status = Tick();
-    thread_.SetPeriod(IsIdle() ? kIdleLookEvery : kLookEvery);
-    if (!status.ok()) LOG_WARN("cannot update placement groups reason=\"{}\"", status);
-  });
-}
-
-void MemberMonitor::Stop() {
-  thread_.Stop();
+Result<Duration> MemberMonitor::Run() {
+  RETURN_IF_ERROR(Tick());
+  return IsIdle() ? kIdleLookEvery : kLookEvery;
 }
 
 void MemberMonitor::Wake() {
-  thread_.TickWithin(std::min(kLookEvery, kWakeRestFactor * viewing_took_.load()));
-}
-
-void MemberMonitor::NoteLeadership() {
-  thread_.TickWithin(kLookEvery);
+  task_.RunWithin(std::min(kLookEvery, kWakeRestFactor * viewing_took_.load()));
 }
 
 bool MemberMonitor::IsIdle() const {
@@ -130,6 +120,7 @@ Result<bool> MemberMonitor::TickMembers(Term term, const MapSnapshot& map, const
       updates.push_back(*std::move(next));
     }
   }
+  task_.SetBacklog(updates.size());
   if (updates.empty()) return false;
   if (CondemnRemoved(map, views, updates)) {
     RETURN_IF_ERROR(ProposeNotes(term, PlanDamagedSources(updates, view_of)));

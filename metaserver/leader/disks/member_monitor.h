@@ -11,37 +11,34 @@
 #include "absl/container/flat_hash_map.h"
 #include "common/clock.h"
 #include "common/ids.h"
-#include "common/periodic_thread.h"
 #include "common/status.h"
 #include "metaserver/leader/disks/server_registry.h"
 #include "metaserver/runtime/map_cache.h"
 #include "metaserver/runtime/replicated_state.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
 // Thread-safe, except Tick() and IsIdle().
 class MemberMonitor {
  public:
+  // `on_settled` is called after each run that has found no member to remove.
   MemberMonitor(ReplicatedState& state, MapCache& maps, ServerRegistry& registry,
-                const Clock& clock);
-  ~MemberMonitor();  // Stop()s
+                TaskScheduler& tasks, std::function<void()> on_settled = nullptr);
 
-  // `on_settled` runs on the thread after each look that has found nobody to take out.
-  void Start(std::function<void()> on_settled = nullptr);
-  void Stop();
   void Wake();
-  // This metaserver is about to serve, or has ceased to. Does not block.
-  void NoteLeadership();
 
-  // One look. Blocks on the log. Run by the thread, or by a test instead of it.
+  // One look. Blocks on the log.
   Status Tick();
-  // Returns true if nothing has changed lately and no server is about to count as gone. The thread
+  // Returns true if nothing has changed lately and no server is about to count as gone. The task
   // then looks less often.
   bool IsIdle() const;
   // Counts the groups that it has looked at.
   uint64_t examined_groups() const { return examined_groups_; }
 
  private:
+  Result<Duration> Run();
+
   using Views = absl::flat_hash_map<ServerId, ServerView>;
 
   // Returns the groups whose plan may differ from that of the last settled look, in order.
@@ -67,7 +64,7 @@ class MemberMonitor {
   uint64_t settled_version_ = 0;
   Views settled_views_;
   uint64_t examined_groups_ = 0;
-  PeriodicThread thread_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

@@ -60,15 +60,21 @@ Status ProposeGroups(ReplicatedState& state, Term term, std::vector<v1::Placemen
   return OkStatus();
 }
 
-void MoveMonitor::Start() {
-  thread_.Start("move-monitor", std::chrono::hours(1), [this] {
-    const Status status = Tick();
-    if (!status.ok()) LOG_WARN("cannot update placement groups reason=\"{}\"", status);
-  });
-}
+// Consider() also repeats a plan that has failed.
+MoveMonitor::MoveMonitor(ReplicatedState& state, MapCache& maps, ServerRegistry& registry,
+                         TaskScheduler& tasks)
+    : state_(state),
+      maps_(maps),
+      registry_(registry),
+      clock_(tasks.clock()),
+      task_(tasks.Add("move-monitor", {.scope = TaskScope::kOnDemand, .retry = kUntilWoken},
+                      [this]() -> Result<Duration> {
+                        RETURN_IF_ERROR(Tick());
+                        return kUntilWoken;
+                      })) {}
 
 void MoveMonitor::Consider() {
-  if (FindOccasion()) thread_.Wake();
+  if (FindOccasion()) task_.Wake();
 }
 
 std::optional<MoveMonitor::Occasion> MoveMonitor::FindOccasion() const {
@@ -109,6 +115,7 @@ Result<bool> MoveMonitor::Plan(const Occasion& occasion) {
   for (const ServerId server : PlanShunning(shape))
     registry_.Shun(server, "its disk is unresponsive");
   std::vector<v1::PlacementGroup> updates = PlanMoves(shape, PolicyOf(map));
+  task_.SetBacklog(updates.size());
   TellProgress(EstimateRebalance(shape, PolicyOf(map), updates));
   if (map.cluster_version >= kLargeMapClusterVersion) {
     registry_.SetRoomElsewhere(FindDisksWithRoomElsewhere(shape, PolicyOf(map)));

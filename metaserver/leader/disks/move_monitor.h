@@ -1,5 +1,5 @@
 // Plans repair, drain and balance when something has changed. A plan looks at every group, so it
-// has a thread of its own, and the search for failed disks never waits for it (decision 0039).
+// is a task of its own, and the search for failed disks never waits for it (decision 0039).
 #pragma once
 
 #include <atomic>
@@ -10,10 +10,10 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "common/clock.h"
-#include "common/periodic_thread.h"
 #include "common/status.h"
 #include "metaserver/leader/disks/cluster_shape.h"
 #include "metaserver/leader/disks/repair_forecast.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -23,15 +23,12 @@ Status ProposeGroups(ReplicatedState& state, Term term, std::vector<v1::Placemen
 // Thread-safe, except Tick().
 class MoveMonitor {
  public:
-  MoveMonitor(ReplicatedState& state, MapCache& maps, ServerRegistry& registry, const Clock& clock)
-      : state_(state), maps_(maps), registry_(registry), clock_(clock) {}
-  ~MoveMonitor() { Stop(); }
+  MoveMonitor(ReplicatedState& state, MapCache& maps, ServerRegistry& registry,
+              TaskScheduler& tasks);
 
-  void Start();
-  void Stop() { thread_.Stop(); }
-  // Wakes the thread if a plan is due. The caller has found that no member has to be taken out.
+  // Wakes the task if a plan is due. The caller has found that no member has to be taken out.
   void Consider();
-  // Makes one plan if it is due. Blocks on the log. Run by the thread, or by a test instead of it.
+  // Makes one plan if it is due. Blocks on the log.
   Status Tick();
   uint64_t plan_count() const { return plan_count_; }
 
@@ -70,7 +67,7 @@ class MoveMonitor {
   bool is_filling_ ABSL_GUARDED_BY(mu_) = false;
   BootTime planned_at_ ABSL_GUARDED_BY(mu_){};
   Duration plan_took_ ABSL_GUARDED_BY(mu_){};
-  PeriodicThread thread_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

@@ -15,23 +15,6 @@ constexpr int kRestFactor = 5;
 
 }  // namespace
 
-RepairWatch::~RepairWatch() {
-  Stop();
-}
-
-void RepairWatch::Start(std::function<void()> each_second) {
-  each_second_ = std::move(each_second);
-  thread_.Start("repair-watch", std::chrono::seconds(1), [this] {
-    if (each_second_) each_second_();
-    const Status status = Tick();
-    if (!status.ok()) LOG_WARN("cannot record repair progress reason=\"{}\"", status);
-  });
-}
-
-void RepairWatch::Stop() {
-  thread_.Stop();
-}
-
 Status RepairWatch::LoadTracker(Term term) {
   if (tracked_in_ == term) return OkStatus();
   ASSIGN_OR_RETURN(const auto record,
@@ -47,12 +30,12 @@ Status RepairWatch::Tick() {
   if (term == Term()) return OkStatus();  // the leader watches
   RETURN_IF_ERROR(LoadTracker(term));
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
-  if (map->restoring) return OkStatus();
   const WallTime wall = clock_.WallNow();
   const BootTime began = clock_.Now();
   const uint64_t digest = DigestShape(*map, registry_, wall).standing;
   if (whole_at_ == digest || began < next_look_) return OkStatus();
   RepairLook look = LookAtRepair(LookAtShape(*map, registry_, wall));
+  task_.SetBacklog(look.groups_left);
   whole_at_ = look.groups_left == 0 ? std::optional(digest) : std::nullopt;
   next_look_ = began + kRestFactor * (clock_.Now() - began);
   // A catch-up is counted before the map shows it, so this has all that the map shows as done.

@@ -10,6 +10,7 @@
 #include "absl/synchronization/mutex.h"
 #include "metaserver/leader/proposals/proposer.h"
 #include "metaserver/leader/sessions/change_follower.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -17,13 +18,16 @@ namespace cairn {
 class SessionKeeper {
  public:
   SessionKeeper(ReplicatedState& state, SessionTable& sessions, Notices& notices,
-                LeaseTable& leases, ChangeFollower& follower, Proposer& proposer)
+                LeaseTable& leases, ChangeFollower& follower, Proposer& proposer,
+                TaskScheduler& tasks)
       : state_(state),
         sessions_(sessions),
         notices_(notices),
         leases_(leases),
         follower_(follower),
-        proposer_(proposer) {}
+        proposer_(proposer) {
+    tasks.OnLeadership([this](Term term) { OnLeadership(term); });
+  }
 
   // The applying thread calls this with the term in which this metaserver begins to serve, and with
   // 0 when it ceases to. What it knows of sessions begins anew (rule M8).

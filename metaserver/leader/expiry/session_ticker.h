@@ -5,13 +5,13 @@
 #include <cstdint>
 #include <functional>
 
-#include "common/periodic_thread.h"
 #include "metaserver/leader/access/token_issuer.h"
 #include "metaserver/leader/disks/metadata_guard.h"
 #include "metaserver/leader/expiry/lock_release.h"
 #include "metaserver/leader/expiry/session_keeper.h"
 #include "metaserver/leader/sessions/lease_table.h"
 #include "metaserver/leader/sessions/notices.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -30,22 +30,18 @@ class SessionTicker {
     std::function<uint64_t()> passed_fences;
   };
 
-  explicit SessionTicker(Parts parts);
-  ~SessionTicker();  // Stop()s
+  SessionTicker(Parts parts, TaskScheduler& tasks);
 
-  void Start();
-  void Stop();
-  // The state or the leadership has changed, so there may be work. Does not block.
-  void NoteChange();
-  // Run by the thread, or by a test instead of it.
-  void Tick();
+  // Returns the time until the next call.
+  Result<Duration> Tick();
 
  private:
   Duration Pause() const;
 
   const Parts parts_;
-  Deadline next_session_look_ = Deadline::After(Duration::zero());  // confined to the thread
-  PeriodicThread thread_;
+  const Clock& clock_;
+  BootTime next_session_look_;  // Confined to the task.
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

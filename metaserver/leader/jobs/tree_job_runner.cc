@@ -18,9 +18,6 @@
 namespace cairn {
 namespace {
 
-constexpr Duration kNoTreeJobDue = std::chrono::hours(24);
-// A new leader serves a moment after it was told, and views show a command a moment after it ran.
-constexpr Duration kLookForJobsAfter = std::chrono::milliseconds(100);
 constexpr Duration kPauseAfterJobStep = std::chrono::milliseconds(250);
 constexpr Duration kLongestJobPause = std::chrono::seconds(5);
 constexpr int kMostJobStepFailures = 30;
@@ -51,11 +48,9 @@ Status AsFinalFailure(const Status& status) {
   return {ErrorCode::kIoError, status.message()};
 }
 
-TreeJobRunner::TreeJobRunner(const Parts& parts) : parts_(parts) {
-  parts_.state.Subscribe([this](const ReplicatedState::AppliedCommand& applied) {
-    if (applied.command.has_restore()) thread_.TickWithin(kLookForJobsAfter);
-  });
-}
+TreeJobRunner::TreeJobRunner(const Parts& parts, TaskScheduler& tasks)
+    : parts_(parts),
+      task_(tasks.Add("tree-jobs", {.retry = kLongestJobPause}, [this] { return RunOnce(); })) {}
 
 // ---- Requests ----
 
@@ -63,7 +58,7 @@ Proposer::Done TreeJobRunner::AnswerWithJob(Done done) {
   return [this, done = std::move(done)](const Result<v1::Outcome>& outcome) {
     if (!outcome) return done(Fail(outcome.error()));
     const Result<v1::TreeJobRecord> job = LoadTreeJob(*parts_.state.View(), outcome->tree_job());
-    if (!job || !job->is_instant()) thread_.Wake();
+    if (!job || !job->is_instant()) task_.Wake();
     done(job);
   };
 }
@@ -108,17 +103,7 @@ void TreeJobRunner::Cancel(uint64_t id, Done done) {
 
 // ---- Steps ----
 
-void TreeJobRunner::Start() {
-  thread_.Start("tree jobs", kLookForJobsAfter, [this] { thread_.SetPeriod(RunOnce()); });
-}
-
-void TreeJobRunner::NoteLeadership(Term term) {
-  is_leader_ = term != Term();
-  if (is_leader_) thread_.TickWithin(kLookForJobsAfter);
-}
-
-Duration TreeJobRunner::RunOnce() {
-  if (!parts_.state.Serves()) return is_leader_ ? kLookForJobsAfter : kNoTreeJobDue;
+Result<Duration> TreeJobRunner::RunOnce() {
   // A view that is older than the end of a step would have that step made again.
   std::map<uint64_t, Drive> drives;
   {
@@ -127,14 +112,15 @@ Duration TreeJobRunner::RunOnce() {
   }
   const std::unique_ptr<ReadView> view = parts_.state.View();
   const Result<v1::StateRecord> state = LoadState(*view);
-  if (!state || state->has_restore()) return kLongestJobPause;
-  if (state->books().tree_job_count() == 0 && drives.empty()) return kNoTreeJobDue;
+  RETURN_IF_ERROR(state);
+  if (state->books().tree_job_count() == 0 && drives.empty()) return kUntilWoken;
   Result<std::vector<v1::TreeJobRecord>> jobs = FindTreeJobs(*view);
-  if (!jobs) return kLongestJobPause;
+  RETURN_IF_ERROR(jobs);
   std::erase_if(*jobs, [](const auto& job) { return job.state() == v1::TreeJobRecord::ENDED; });
   ForgetEnded(*jobs);
+  task_.SetBacklog(jobs->size());
   std::ranges::stable_sort(*jobs, {}, [&](const auto& job) { return drives[job.id()].due; });
-  Duration pause = kNoTreeJobDue;
+  Duration pause = kUntilWoken;
   for (const v1::TreeJobRecord& job : *jobs) {
     const Drive& drive = drives[job.id()];
     if (drive.is_under_way) continue;
@@ -171,7 +157,7 @@ Duration TreeJobRunner::BeginStep(const ReadView& view, const v1::TreeJobRecord&
   {
     absl::MutexLock lock(&mu_);
     if (has_turn) {
-      if (turn_began_) return kNoTreeJobDue;  // Its end wakes the thread.
+      if (turn_began_) return kUntilWoken;  // Its end wakes the task.
       if (const BootTime now = parts_.clock.Now(); now < next_turn_) return next_turn_ - now;
       step.mutable_tree_job()->set_most_inodes(BeginTurn(applied_index));
     }
@@ -193,7 +179,7 @@ Duration TreeJobRunner::BeginStep(const ReadView& view, const v1::TreeJobRecord&
     if (!has_turn) step.mutable_tree_job()->set_kind(v1::TreeJobCommand::PUBLISH);
     recalling_proposer_.Propose(std::move(step), job.order(), end);
   }
-  return kNoTreeJobDue;
+  return kUntilWoken;
 }
 
 uint32_t TreeJobRunner::BeginTurn(uint64_t applied_index) {
@@ -224,7 +210,7 @@ void TreeJobRunner::EndStep(uint64_t id, const Status& status, bool had_turn) {
       drive.due = now;
     }
   }
-  thread_.Wake();
+  task_.Wake();
 }
 
 }  // namespace cairn

@@ -1,7 +1,6 @@
 // Starts the jobs that build trees, and drives them on the leader, one command at a time.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -11,9 +10,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/job_records.pb.h"
-#include "common/periodic_thread.h"
 #include "metaserver/leader/jobs/job_proposer.h"
 #include "metaserver/leader/proposals/proposer.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -41,7 +40,7 @@ class TreeJobRunner {
   };
   using Done = std::function<void(const Result<v1::TreeJobRecord>&)>;
 
-  explicit TreeJobRunner(const Parts& parts);
+  TreeJobRunner(const Parts& parts, TaskScheduler& tasks);
 
   // The handler has checked that the caller can get to the source and to the target's directory.
   // All other rights are checked here. Unless the source is a directory, the job has ended in
@@ -49,14 +48,6 @@ class TreeJobRunner {
   void StartJob(v1::TreeJobOrder order, Done done);
   // Returns kNotFound once the result has appeared.
   void Cancel(uint64_t id, Done done);
-
-  // Without the thread, as in tests, somebody else has to call RunOnce().
-  void Start();
-  void Stop() { thread_.Stop(); }
-  // Begins the steps that are due, and returns the time until it is to be called again.
-  Duration RunOnce();
-  // The term is 0 when this metaserver has ceased to lead.
-  void NoteLeadership(Term term);
 
  private:
   // What this leader knows of a job beside its row.
@@ -67,6 +58,8 @@ class TreeJobRunner {
     Status fatal{};  // The next step records it.
   };
 
+  // Begins the steps that are due.
+  Result<Duration> RunOnce();
   void StartWithLiveFile(v1::Command start, const Proposer::Done& done);
   Proposer::Done AnswerWithJob(Done done);
   void ForgetEnded(const std::vector<v1::TreeJobRecord>& running);
@@ -80,7 +73,6 @@ class TreeJobRunner {
   const Parts parts_;
   JobProposer recalling_proposer_{{parts_.state, parts_.sessions, parts_.leases, parts_.proposer,
                                    parts_.orphans, parts_.space, parts_.loop, parts_.clock}};
-  std::atomic<bool> is_leader_{false};
   absl::Mutex mu_;
   std::map<uint64_t, Drive> drives_ ABSL_GUARDED_BY(mu_);
   // Steps that build or clean take turns.
@@ -88,7 +80,7 @@ class TreeJobRunner {
   BootTime next_turn_ ABSL_GUARDED_BY(mu_){};
   uint64_t quiet_index_ ABSL_GUARDED_BY(mu_) = 0;  // The log ends here unless others write too.
   BootTime others_write_until_ ABSL_GUARDED_BY(mu_){};
-  PeriodicThread thread_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

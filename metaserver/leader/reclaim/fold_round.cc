@@ -5,9 +5,9 @@
 
 #include "metaserver/leader/disks/server_channel.h"
 #include "metaserver/leader/reclaim/chunk_need.h"
-#include "metaserver/leader/reclaim/countdown.h"
 #include "metaserver/leader/reclaim/removal_round.h"
 #include "metaserver/placement/group_row.h"
+#include "metaserver/runtime/countdown.h"
 
 namespace cairn {
 

@@ -27,7 +27,7 @@ constexpr Duration kCollectorGather = std::chrono::milliseconds(100);
 constexpr Duration kCollectorRetry = std::chrono::seconds(2);
 constexpr Duration kLookAtWaitingFile = std::chrono::seconds(1);
 constexpr Duration kLookAtBrokenLayer = std::chrono::minutes(1);
-constexpr Duration kCollectorSleep = std::chrono::hours(24 * 365);
+constexpr Duration kCollectAfterBatch = std::chrono::milliseconds(200);
 
 Result<std::vector<v1::SnapshotRow>> FindRemovedSnapshots(const ReadView& view,
                                                           const v1::Books& books) {
@@ -38,19 +38,6 @@ Result<std::vector<v1::SnapshotRow>> FindRemovedSnapshots(const ReadView& view,
     return snapshot.state() != v1::SnapshotRow::REMOVING;
   });
   return snapshots;
-}
-
-Result<bool> HasWorkToCollect(const ReadView& view) {
-  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
-  if (!state.has_books() || state.has_restore()) return false;
-  bool has_mark = false;
-  RETURN_IF_ERROR(view.Scan(kLayerMarkPrefix, kLayerMarkPrefix, [&](auto, auto) {
-    has_mark = true;
-    return false;
-  }));
-  if (has_mark) return true;
-  ASSIGN_OR_RETURN(const auto removed, FindRemovedSnapshots(view, state.books()));
-  return !removed.empty();
 }
 
 // A layer that was frozen for the sake of the one below must not become a top again first.
@@ -124,35 +111,24 @@ struct LayerCollector::Round {
 
 LayerCollector::LayerCollector(LayerCollectorParts parts)
     : parts_(std::move(parts)),
-      folder_(parts_.state, parts_.disks.maps, parts_.disks.registry, parts_.fold, parts_.clock) {}
+      folder_(parts_.state, parts_.disks.maps, parts_.disks.registry, parts_.fold, parts_.tasks),
+      task_(parts_.tasks.Add("layer-collector",
+                             {.retry = kCollectorRetry, .after_batch = kCollectAfterBatch},
+                             [this] { return RunPaced(); })) {}
 
-void LayerCollector::Start() {
-  folder_.Start();
-  thread_.Start("layer-collector", kCollectorSleep, [this] {
-    const Result<std::optional<Duration>> pause = RunOnce();
-    if (!pause && parts_.state.Serves()) {
-      LOG_WARN("layer garbage collection failed reason=\"{}\"", pause.error());
-    }
-    const Duration time = pause ? pause->value_or(kCollectorSleep) : kCollectorRetry;
-    thread_.SetPeriod(time);
-    is_asleep_ = time == kCollectorSleep;
-  });
-}
-
-void LayerCollector::Stop() {
-  thread_.Stop();
-  folder_.Stop();
-}
-
-void LayerCollector::LookForWork() {
-  if (is_asleep_ && HasWorkToCollect(*parts_.state.View()).value_or(true)) thread_.Wake();
+// Batches wake an idle collector, but must not shorten the pause of a busy one.
+Result<Duration> LayerCollector::RunPaced() {
+  const Clock& clock = parts_.tasks.clock();
+  if (clock.Now() < next_round_) return next_round_ - clock.Now();
+  ASSIGN_OR_RETURN(const std::optional<Duration> pause, RunOnce());
+  next_round_ = clock.Now() + pause.value_or(Duration::zero());
+  return pause.value_or(kUntilWoken);
 }
 
 Result<std::optional<Duration>> LayerCollector::RunOnce() {
   Round round;
   ASSIGN_OR_RETURN(round.map, parts_.disks.maps.Get());
-  if (!parts_.state.Serves() || round.map->restoring) return std::optional<Duration>();
-  round.now = parts_.clock.Now();
+  round.now = parts_.tasks.clock().Now();
   std::erase_if(put_off_, [&](const auto& entry) { return entry.second <= round.now; });
   freezes_.Prune(round.now);
   // The outcome is taken before the view, so that no file is frozen twice for one plan.
@@ -220,6 +196,7 @@ Status LayerCollector::VisitMarkedLayers(Round& round) {
         marked.emplace_back(schema::KeyNumber(key.substr(1)));
         return marked.size() <= kMarksPerRound;
       }));
+  task_.SetBacklog(marked.size());
   round.has_work = !marked.empty();
   for (size_t i = 0; i < marked.size(); ++i) {
     const InodeId layer = marked[i];
@@ -416,7 +393,7 @@ Status LayerCollector::AdvanceEra(Round& round) {
 
 void LayerCollector::PutOff(InodeId layer, Duration time, const Status& why) {
   LOG_DEBUG("layer removal postponed layer={} reason=\"{}\"", layer, why);
-  put_off_[layer] = parts_.clock.Now() + time;
+  put_off_[layer] = parts_.tasks.clock().Now() + time;
 }
 
 }  // namespace cairn

@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "common/periodic_thread.h"
 #include "metaserver/leader/reclaim/freeze_queue.h"
 #include "metaserver/leader/reclaim/layer_folder.h"
 #include "metaserver/leader/reclaim/removal_round.h"
 #include "metaserver/leader/sessions/eras.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -33,22 +33,15 @@ struct LayerCollectorParts {
   Eras& eras;
   FoldCall fold;
   RecallAndPropose recall_and_propose;
-  const Clock& clock;
+  TaskScheduler& tasks;
 };
 
 // Thread-safe, except RunOnce().
 class LayerCollector {
  public:
   explicit LayerCollector(LayerCollectorParts parts);
-  ~LayerCollector() { Stop(); }
 
-  void Start();
-  // Waits for the frames under way, at most for their deadline.
-  void Stop();
-  // Wakes the collector if it sleeps and the rows have work for it. Nothing else does.
-  void LookForWork();
-
-  // Runs one round, for the thread or a test. Returns when to run again, or nullopt if no layer is
+  // Runs one round. Returns when to run again, or nullopt if no layer is
   // marked and no snapshot is being removed.
   Result<std::optional<Duration>> RunOnce();
   LayerFolder& folder() { return folder_; }
@@ -69,6 +62,7 @@ class LayerCollector {
     std::atomic<bool> has_succeeded = false;
   };
 
+  Result<Duration> RunPaced();
   Status CollectSnapshots(const std::vector<v1::SnapshotRow>& removed, Round& round);
   Status VisitMarkedLayers(Round& round);
   Status Visit(InodeId layer, Round& round);
@@ -94,8 +88,8 @@ class LayerCollector {
   std::map<std::pair<uint64_t, uint64_t>, uint64_t> eras_of_removals_;
   BootTime next_era_at_;
   uint64_t prompted_era_ = 0;
-  std::atomic<bool> is_asleep_ = true;
-  PeriodicThread thread_;
+  BootTime next_round_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

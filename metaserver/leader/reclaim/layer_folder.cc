@@ -27,7 +27,6 @@ constexpr Duration kAdvanceInterval = std::chrono::seconds(10);
 constexpr uint64_t kLinkDiscount = 32;
 constexpr uint64_t kFreeBytesForLinkDiscount = uint64_t{8} << 30;
 constexpr int kMostFoldRetryDoublings = 6;
-constexpr Duration kFolderSleep = std::chrono::hours(24 * 365);
 
 // Such an error may come from one chunk, and would then fail every frame that has it.
 bool IsLastingFoldError(const Status& status) {
@@ -86,15 +85,20 @@ LayerFold FoldOfPlan(const LayerPlan& plan) {
   return fold;
 }
 
-void LayerFolder::Start() {
-  thread_.Start("layer-folder", kFolderSleep,
-                [this] { thread_.SetPeriod(RunOnce().value_or(kFolderSleep)); });
-}
+LayerFolder::LayerFolder(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry,
+                         FoldCall call, TaskScheduler& tasks)
+    : state_(state),
+      maps_(maps),
+      registry_(registry),
+      call_(std::move(call)),
+      clock_(tasks.clock()),
+      task_(tasks.Add("layer-merger", {.scope = TaskScope::kOnDemand, .retry = kFoldRetry},
+                      [this] { return RunOnce(); })) {}
 
 void LayerFolder::Add(InodeId layer, uint64_t version) {
   absl::MutexLock lock(&mu_);
   if (added_.size() < kMostFoldsKnown) added_[layer] = version;
-  if (is_asleep_) thread_.Wake();
+  if (is_asleep_) task_.Wake();
 }
 
 void LayerFolder::TakeAdded() {
@@ -110,7 +114,7 @@ void LayerFolder::TakeAdded() {
   }
 }
 
-std::optional<Duration> LayerFolder::RunOnce() {
+Result<Duration> LayerFolder::RunOnce() {
   TakeAdded();
   if (!state_.Serves()) {
     work_.clear();
@@ -119,13 +123,14 @@ std::optional<Duration> LayerFolder::RunOnce() {
   const BootTime began = clock_.Now();
   has_worked_ = false;
   const Status status = work_.empty() ? OkStatus() : RunRound();
-  if (!status.ok()) LOG_WARN("cannot merge layers reason=\"{}\"", status);
   failing_ = static_cast<size_t>(
       std::ranges::count_if(work_, [](const auto& entry) { return entry.second.failures > 0; }));
-  if (has_worked_ && status.ok()) return std::min(clock_.Now() - began, kLongestFoldRest);
+  task_.SetBacklog(work_.size());
+  RETURN_IF_ERROR(status);
+  if (has_worked_) return std::min(clock_.Now() - began, kLongestFoldRest);
   absl::MutexLock lock(&mu_);
   is_asleep_ = work_.empty() && added_.empty();
-  return is_asleep_ ? std::nullopt : std::optional(kFoldRetry);
+  return is_asleep_ ? kUntilWoken : kFoldRetry;
 }
 
 // A layer that has failed gets a round to itself.

@@ -1,4 +1,4 @@
-// Carries out the folds that the collector has begun, and ends them (rule S6). It has a thread of
+// Carries out the folds that the collector has begun, and ends them (rule S6). It is a task of
 // its own, so that no removal waits for a fold, and it rests for as long as it has worked.
 #pragma once
 
@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
-#include "common/periodic_thread.h"
 #include "metaserver/leader/disks/server_registry.h"
 #include "metaserver/leader/reclaim/fold_budget.h"
 #include "metaserver/leader/reclaim/fold_round.h"
 #include "metaserver/machine/layers/layer_steps.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -24,18 +24,14 @@ LayerFold FoldOfPlan(const LayerPlan& plan);
 class LayerFolder {
  public:
   LayerFolder(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry, FoldCall call,
-              const Clock& clock)
-      : state_(state), maps_(maps), registry_(registry), call_(std::move(call)), clock_(clock) {}
-
-  void Start();
-  void Stop() { thread_.Stop(); }
+              TaskScheduler& tasks);
 
   // The layer's next step is END_FOLD, nothing keeps that waiting, and it is trimmed. A folder that
   // has enough to do ignores this, so the caller repeats it.
   void Add(InodeId layer, uint64_t version);
 
-  // Sends one frame to each primary. Returns when to run again, or nullopt if there is no work.
-  std::optional<Duration> RunOnce();
+  // Sends one frame to each primary. Returns when to run again.
+  Result<Duration> RunOnce();
 
  private:
   struct Work {
@@ -81,7 +77,7 @@ class LayerFolder {
   bool is_over_budget_ = false;
   BootTime next_advance_;
   bool has_worked_ = false;  // It tells of the last round.
-  PeriodicThread thread_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

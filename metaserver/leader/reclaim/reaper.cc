@@ -6,7 +6,7 @@
 
 #include "common/logging.h"
 #include "metaserver/leader/disks/fence_watch.h"
-#include "metaserver/leader/reclaim/countdown.h"
+#include "metaserver/runtime/countdown.h"
 #include "metaserver/runtime/outcome.h"
 #include "namespace/rows/rows.h"
 
@@ -38,34 +38,19 @@ v1::Command FinishCommand(const ReapItem& item) {
 }  // namespace
 
 Reaper::Reaper(ReplicatedState& state, MapCache& maps, ServerRegistry& registry,
-               ChunkRemover& remover, const Clock& clock)
-    : state_(state), maps_(maps), registry_(registry), remover_(remover), clock_(clock) {}
-
-Reaper::~Reaper() {
-  Stop();
-}
-
-void Reaper::Start(std::function<void()> before_round) {
-  thread_.Start("reaper", kIdle, [this, before_round = std::move(before_round)] {
-    if (!state_.Serves()) return thread_.SetPeriod(kIdle);  // the leader clears away
-    if (before_round) before_round();
-    const Result<size_t> moved = RunOnce();
-    if (!moved.has_value()) LOG_WARN("chunks could not be removed reason=\"{}\"", moved.error());
-    thread_.SetPeriod(PauseAfter(moved.value_or(0)));
-  });
-}
+               ChunkRemover& remover, TaskScheduler& tasks)
+    : state_(state),
+      maps_(maps),
+      registry_(registry),
+      remover_(remover),
+      clock_(tasks.clock()),
+      task_(tasks.Add("reaper", {.retry = kRetryAfter, .after_batch = kGather}, [this] {
+        return RunOnce().map([this](size_t moved) { return PauseAfter(moved); });
+      })) {}
 
 Duration Reaper::PauseAfter(size_t moved) const {
   if (moved == 0) return deferred_.empty() && scan_.saw_all_rows() ? kIdle : kGather;
   return last_round_size_ >= kChunksOfBusyRound ? kPace : kGather;
-}
-
-void Reaper::NoteChange() {
-  thread_.TickWithin(kGather);
-}
-
-void Reaper::Stop() {
-  thread_.Stop();
 }
 
 void Reaper::Defer(const ReapItem& item, const Status& why) {
@@ -75,7 +60,6 @@ void Reaper::Defer(const ReapItem& item, const Status& why) {
 
 Result<size_t> Reaper::RunOnce() {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
-  if (map->restoring) return 0;
   const BootTime now = clock_.Now();
   std::erase_if(deferred_, [&](const auto& entry) { return entry.second <= now; });
   const std::unique_ptr<ReadView> view = state_.View();
@@ -85,6 +69,7 @@ Result<size_t> Reaper::RunOnce() {
                    scan_.Next(*view, kMaxChunksPerRound, passed, [&](InodeId inode, bool whole) {
                      return deferred_.contains({inode, whole});
                    }));
+  task_.SetBacklog(items.size() + deferred_.size());
   if (items.empty()) return 0;
   last_round_size_ = 0;
   for (const ReapItem& item : items) last_round_size_ += std::max<size_t>(1, item.chunks.size());

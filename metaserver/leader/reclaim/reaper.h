@@ -11,13 +11,13 @@
 
 #include "common/clock.h"
 #include "common/ids.h"
-#include "common/periodic_thread.h"
 #include "common/status.h"
 #include "metaserver/leader/disks/server_registry.h"
 #include "metaserver/leader/reclaim/chunk_remover.h"
 #include "metaserver/leader/reclaim/reap_scan.h"
 #include "metaserver/runtime/map_cache.h"
 #include "metaserver/runtime/replicated_state.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -25,20 +25,12 @@ namespace cairn {
 class Reaper {
  public:
   Reaper(ReplicatedState& state, MapCache& maps, ServerRegistry& registry, ChunkRemover& remover,
-         const Clock& clock);
-  ~Reaper();  // Stop()s
+         TaskScheduler& tasks);
 
-  // The thread of a leader calls `before_round`, so that others need not wake to look for work.
-  void Start(std::function<void()> before_round = nullptr);
-  // Waits for the frames under way, at most their deadline.
-  void Stop();
-  // The state has changed, so there may be something to remove. Does not block.
-  void NoteChange();
-
-  // One round. Answers how many inodes moved on. Run by the thread, or by a test instead of it.
+  // One round. Answers how many inodes moved on.
   // Passes over what somebody who was shut out may still write to (rule C11).
   Result<size_t> RunOnce();
-  // Returns how long the thread rests after a round in which so many inodes moved on.
+  // Returns how long the task rests after a round in which so many inodes moved on.
   Duration PauseAfter(size_t moved) const;
 
  private:
@@ -54,7 +46,7 @@ class Reaper {
   ReapScan scan_;
   std::map<std::pair<InodeId, bool>, BootTime> deferred_;
   size_t last_round_size_ = 0;  // It counts chunks, and one for a file without any.
-  PeriodicThread thread_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

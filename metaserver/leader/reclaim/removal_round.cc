@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "metaserver/leader/disks/fence_watch.h"
-#include "metaserver/leader/reclaim/countdown.h"
 #include "metaserver/placement/group_row.h"
+#include "metaserver/runtime/countdown.h"
 #include "namespace/locate.h"
 
 namespace cairn {

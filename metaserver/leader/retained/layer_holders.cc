@@ -7,7 +7,6 @@
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/trash_rows.h"
-#include "metaserver/reports/search/file_paths.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
 

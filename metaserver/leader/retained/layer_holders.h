@@ -11,6 +11,8 @@
 
 namespace cairn {
 
+inline constexpr size_t kMostPathBytes = 255;
+
 // Returns the users of the layer and of all above it that are no layers themselves, the live files
 // first. It gives up after a few thousand rows. The top layer of a file has that file.
 Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId layer);

@@ -1,10 +1,10 @@
 #include "metaserver/leader/retained/layer_pruner.h"
 
-#include <future>
 #include <memory>
 
 #include "common/logging.h"
 #include "metaserver/machine/layers/layer_steps.h"
+#include "metaserver/runtime/countdown.h"
 #include "metaserver/runtime/outcome.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
@@ -90,11 +90,15 @@ Status LayerPruner::EndOlderTokens() {
   command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::RAISE_ERA);
   const Result<v1::Outcome> raised = parts_.state.ProposeAndWait(std::move(command));
   RETURN_IF_ERROR(StatusOfOutcome(raised));
-  const auto passed = std::make_shared<std::promise<Status>>();
-  std::future<Status> result = passed->get_future();
+  const auto passed = std::make_shared<Countdown>(1);
+  Status result;
   eras_.Await(Eras::Stage::kPassed, raised->era(), Deadline::After(kPruneEraTimeout),
-              [passed](const Status& status) { passed->set_value(status); });
-  return result.get();
+              [passed, &result](const Status& status) {
+                result = status;
+                passed->Done();
+              });
+  passed->Wait();
+  return result;
 }
 
 // Each frame carries the era of a view in which the viewers were still the same.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "common/logging.h"
-
 namespace cairn {
 namespace {
 
@@ -14,24 +12,26 @@ constexpr int kUrgentRestPerWork = 3;
 
 }  // namespace
 
-void PacedScan::Start(const std::string& name, std::function<Status()> pass) {
-  thread_.Start(name, std::chrono::hours(24 * 365), [this, name, pass = std::move(pass)] {
-    const BootTime began = clock_.Now();
-    const Status status = pass();
-    if (!status.ok()) LOG_DEBUG("scan will be repeated name={} cause=\"{}\"", name, status);
-    absl::MutexLock lock(&mu_);
-    is_running_ = false;
-    if (!status.ok()) scanned_index_ = 0;
-    ended_ = clock_.Now();
-    // One pass that a stalled server has held up must not delay the next.
-    const Duration took = ended_ - began - std::exchange(waited_, {});
-    worked_ = std::min(took, std::exchange(last_took_, took));
-  });
-}
+PacedScan::PacedScan(ReplicatedState& state, TaskScheduler& tasks, std::string name,
+                     std::function<Status()> pass)
+    : state_(state),
+      clock_(tasks.clock()),
+      tasks_(tasks),
+      task_(tasks.Add(std::move(name), {.scope = TaskScope::kOnDemand, .retry = kUntilWoken},
+                      [this, body = std::move(pass)] { return Run(body); })) {}
 
-void PacedScan::Stop() {
-  is_stopped_ = true;
-  thread_.Stop();
+Result<Duration> PacedScan::Run(const std::function<Status()>& pass) {
+  const BootTime began = clock_.Now();
+  const Status status = pass();
+  absl::MutexLock lock(&mu_);
+  is_running_ = false;
+  if (!status.ok()) scanned_index_ = 0;
+  ended_ = clock_.Now();
+  // One pass that a stalled server has held up must not delay the next.
+  const Duration took = ended_ - began - std::exchange(waited_, {});
+  worked_ = std::min(took, std::exchange(last_took_, took));
+  if (status.code() != ErrorCode::kBusy) RETURN_IF_ERROR(status);
+  return kUntilWoken;
 }
 
 void PacedScan::Tick(const v1::StateRecord& state) {
@@ -50,7 +50,7 @@ void PacedScan::WakeAfterRest(Duration shortest, int factor) {
   if (is_running_ || clock_.Now() < ended_ + rest) return;
   is_running_ = true;
   scanned_index_ = latest_index_;
-  thread_.Wake();
+  task_.Wake();
 }
 
 }  // namespace cairn

@@ -1,16 +1,15 @@
-// Repeats a scan of many rows on the leader, on its own thread. It scans only after the state has
+// Repeats a scan of many rows on the leader, as its own task. It scans only after the state has
 // changed, and for a small share of the time.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "common/periodic_thread.h"
 #include "metaserver/leader/reclaim/fold_round.h"
 #include "metaserver/runtime/replicated_state.h"
+#include "metaserver/runtime/task_scheduler.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -26,18 +25,21 @@ struct ScanParts {
 // Thread-safe.
 class PacedScan {
  public:
-  PacedScan(ReplicatedState& state, const Clock& clock) : state_(state), clock_(clock) {}
+  // A pass that fails is repeated even if nothing changes. kBusy does not count as an error.
+  PacedScan(ReplicatedState& state, TaskScheduler& tasks, std::string name,
+            std::function<Status()> pass);
 
-  // A pass that fails is repeated even if nothing changes.
-  void Start(const std::string& name, std::function<Status()> pass);
-  void Stop();
   // Begins a pass if one is due. Does not block.
   void Tick(const v1::StateRecord& state);
   // The next pass is urgent, and may take a quarter of the time.
   void Hurry();
   // For the pass: this time was spent waiting, and earns no rest.
   void NoteWait(Duration time) { waited_ += time; }
-  bool IsWanted() const { return !is_stopped_ && state_.Serves(); }
+  // For the pass, which must call it regularly and end if it returns false.
+  bool IsWanted() const {
+    task_.NoteProgress();
+    return !tasks_.is_stopping() && state_.Serves();
+  }
 
   template <typename Row>
   using Page = std::vector<std::pair<std::string, Row>>;
@@ -61,12 +63,13 @@ class PacedScan {
  private:
   static constexpr size_t kRowsPerPage = 1000;
 
+  Result<Duration> Run(const std::function<Status()>& pass);
   void WakeAfterRest(Duration shortest, int factor) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   ReplicatedState& state_;
   const Clock& clock_;
-  std::atomic<bool> is_stopped_ = false;
-  Duration waited_{};  // Confined to the thread.
+  const TaskScheduler& tasks_;
+  Duration waited_{};  // Confined to the task.
 
   absl::Mutex mu_;
   bool is_running_ ABSL_GUARDED_BY(mu_) = false;
@@ -75,7 +78,7 @@ class PacedScan {
   BootTime ended_ ABSL_GUARDED_BY(mu_);
   Duration last_took_ ABSL_GUARDED_BY(mu_){};
   Duration worked_ ABSL_GUARDED_BY(mu_){};
-  PeriodicThread thread_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

@@ -1,4 +1,4 @@
-// Owns what the leader keeps in memory for snapshots and clones, and the one thread that works
+// Owns what the leader keeps in memory for snapshots and clones, and the one loop that works
 // with it.
 #pragma once
 
@@ -18,9 +18,8 @@ namespace cairn {
 class Snapshots {
  public:
   // It subscribes to `state`, which must stop before this is destroyed.
-  Snapshots(ReplicatedState& state, const Clock& clock, Notices& notices, LeaseTable& leases,
+  Snapshots(ReplicatedState& state, TaskScheduler& tasks, Notices& notices, LeaseTable& leases,
             Proposer& proposer, const ClusterSpace& space);
-  ~Snapshots() { loop_.Stop(); }
 
   // These two need the disks, and are set before the servers start.
   void SetEras(Eras* eras) { parts_.eras = eras; }
@@ -39,9 +38,9 @@ class Snapshots {
   void NoteLeadership(Term term);
 
  private:
-  HeldSpace held_space_;
-  void Resume(uint64_t reign, TaskLoop::Task recover);
+  void Resume();
 
+  HeldSpace held_space_;
   TaskLoop loop_;
   SnapshotParts parts_;
   SnapshotTaker taker_{parts_};
@@ -49,7 +48,10 @@ class Snapshots {
   CloneTries clone_tries_;
   Schedules schedules_{parts_, taker_};
   RemovalMeter* meter_ = nullptr;
-  std::atomic<uint64_t> reign_{0};  // It grows whenever all has to be read from the rows anew.
+  std::atomic<bool> is_restored_ = false;  // A restore has added rows since the term began.
+  // What this term has yet to recover. Confined to the loop.
+  Term term_;
+  TaskLoop::Task recover_;
 };
 
 }  // namespace cairn

@@ -1,48 +1,51 @@
 #include "metaserver/leader/transactions/coordination.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace cairn {
 namespace {
 
-// A new leader serves a moment after it was told.
-constexpr Duration kTimeToServe = std::chrono::milliseconds(100);
-// A follower looks this often whether it has missed that.
-constexpr Duration kLongestTimerRest = std::chrono::seconds(10);
+// Timers follow the wall clock, which may jump. A pause of this length would wake its thread every
+// second (common/wait_limit.cc), so the shared tick counts it.
+constexpr uint64_t kSecondsPerClockCheck = 10;
 
 }  // namespace
 
-Coordination::Coordination(const Transactor::Parts& parts)
+Coordination::Coordination(const Transactor::Parts& parts, TaskScheduler& tasks)
     : state_(parts.state),
       transactor_(parts),
       expirer_(parts.state, transactor_, parts.sessions.clock(),
-               [this](Duration delay) { thread_.TickWithin(delay); }),
+               [this](Duration delay) { expiry_task_.RunWithin(delay); }),
       waiters_(parts.state, parts.sessions.clock(),
-               [this](Duration delay) { thread_.TickWithin(delay); }),
-      freshness_(parts.state, parts.sessions.clock()) {
+               [this](Duration delay) { waiters_task_.RunWithin(delay); }),
+      freshness_(parts.state, parts.sessions.clock()),
+      expiry_task_(tasks.Add("expiry", {}, [this] { return RunTimers(); })),
+      waiters_task_(
+          tasks.Add("queue-waiters", {TaskScope::kAlways}, [this] { return waiters_.RunOnce(); })) {
+  tasks.EverySecond("freshness", TaskScope::kAlways, [this] {
+    freshness_.Tick();
+    return OkStatus();
+  });
+  tasks.EverySecond("expiry-clock", TaskScope::kLeader, [this, ticks = uint64_t{0}]() mutable {
+    if (++ticks % kSecondsPerClockCheck == 0) expiry_task_.Wake();
+    return OkStatus();
+  });
+  tasks.OnBatchApplied([this] { NoteApplied(); });
+  tasks.OnStop([this] {
+    freeze_check_.Stop();
+    waiters_.Stop();
+  });
   state_.Subscribe([this](const ReplicatedState::AppliedCommand& applied) { Follow(applied); });
 }
 
-void Coordination::Start() {
-  thread_.Start("coordination", kTimeToServe,
-                [this] { thread_.SetPeriod(std::min(RunOnce(), kLongestTimerRest)); });
-}
-
-void Coordination::Stop() {
-  thread_.Stop();
-  freeze_check_.Stop();
-  waiters_.Stop();
-}
-
-Duration Coordination::RunOnce() {
-  const Duration until_timer = expirer_.RunOnce();
-  return std::min(until_timer, waiters_.RunOnce());
+Duration Coordination::RunTimers() {
+  const Duration pause = expirer_.RunOnce();
+  expiry_task_.SetBacklog(expirer_.due_timers());
+  return pause;
 }
 
 // A new leader finds the timers in the rows, and has no waiters yet.
 void Coordination::Follow(const ReplicatedState::AppliedCommand& applied) {
-  if (applied.command.has_restore()) is_restoring_ = true;
   for (const ChangeSet& changes : applied.changes) {
     if ((changes.timers.empty() && changes.filled_queues.empty()) || !state_.Serves()) continue;
     timers_.insert(timers_.end(), changes.timers.begin(), changes.timers.end());
@@ -52,13 +55,8 @@ void Coordination::Follow(const ReplicatedState::AppliedCommand& applied) {
 }
 
 void Coordination::NoteApplied() {
-  if (std::exchange(is_restoring_, false)) expirer_.NoteRestore();
   for (const TimerChange& timer : std::exchange(timers_, {})) expirer_.NoteTimer(timer);
   for (const InodeId queue : std::exchange(filled_queues_, {})) waiters_.Wake(queue, 1);
-}
-
-void Coordination::NoteLeadership() {
-  thread_.TickWithin(kTimeToServe);
 }
 
 }  // namespace cairn

@@ -56,11 +56,6 @@ void Expirer::NoteTimer(const TimerChange& timer) {
   wake_(timer.kind == v1::TIMER_THAW ? Duration::zero() : std::min(left, kLookForStandstill));
 }
 
-void Expirer::NoteRestore() {
-  absl::MutexLock lock(&mu_);
-  is_restored_ = true;
-}
-
 // Nobody could renew anything while there was no leader, or while this one stood still. A clock
 // that jumps has taken the time for it away too.
 void Expirer::FollowTime(Term term, uint64_t now_ms) {
@@ -71,8 +66,7 @@ void Expirer::FollowTime(Term term, uint64_t now_ms) {
   const std::optional<BootTime> first_noted = std::exchange(first_noted_, std::nullopt);
   const BootTime watched = last_watch_.value_or(first_noted.value_or(now));
   const bool has_stood_still = now - watched > kShortestStandstill;
-  const bool is_restored = std::exchange(is_restored_, false);
-  const bool is_new_term = std::exchange(term_, term) != term || is_restored;
+  const bool is_new_term = std::exchange(term_, term) != term;
   if (is_new_term) {
     earliest_.fill(0);
     thaws_.clear();
@@ -91,13 +85,11 @@ void Expirer::FollowTime(Term term, uint64_t now_ms) {
 Duration Expirer::RunOnce() {
   const Term term = state_.ServingTerm();
   if (term == Term()) return kNothingDue;
-  // The log runs no transaction until a restore is confirmed.
-  const Result<v1::StateRecord> state = LoadState(*state_.View());
-  if (state && state->has_restore()) return kPauseAfterFailedBatch;
   const uint64_t now_ms = MillisecondsAfter(state_.Now());
   FollowTime(term, now_ms);
   const std::unique_ptr<ReadView> view = state_.View();
   Batches batches;
+  due_timers_ = 0;
   Duration pause = CollectThaws(*view, batches);
   last_watch_.reset();
   for (const v1::TimerKind kind :
@@ -138,6 +130,7 @@ Duration Expirer::CollectDue(const ReadView& view, v1::TimerKind kind, uint64_t 
     return kPauseAfterFailedBatch;
   }
   earliest = first;
+  due_timers_ += seen;
   return pause;
 }
 

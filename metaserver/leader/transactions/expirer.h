@@ -28,10 +28,10 @@ class Expirer {
 
   // Call it when views show the timer.
   void NoteTimer(const TimerChange& timer);
-  // A restore has brought rows, whose timers nobody has noted.
-  void NoteRestore();
   // Begins what is due, and returns the time until it is to be called again.
   Duration RunOnce();
+  // Number of overdue timers that the last run saw.
+  size_t due_timers() const { return due_timers_; }
 
  private:
   static constexpr uint64_t kNoTimer = UINT64_MAX;
@@ -55,6 +55,7 @@ class Expirer {
 
   // These are confined to RunOnce().
   Term term_;
+  size_t due_timers_ = 0;
   // No timer of a kind is due earlier. A scan begins there, behind the tombstones of earlier ones.
   DueTimes earliest_{};
   std::optional<BootTime> last_watch_;  // It is unset while no timer could be renewed.
@@ -66,7 +67,6 @@ class Expirer {
   absl::Mutex mu_;
   std::vector<TimerChange> noted_ ABSL_GUARDED_BY(mu_);       // It has the earliest of each kind.
   std::optional<BootTime> first_noted_ ABSL_GUARDED_BY(mu_);  // It is of those that are renewable.
-  bool is_restored_ ABSL_GUARDED_BY(mu_) = false;
   // A lane is busy while its batch is under way, and until this time after one has failed.
   std::map<Lane, std::optional<BootTime>> busy_ ABSL_GUARDED_BY(mu_);
 };

@@ -8,6 +8,7 @@
 #include "metaserver/machine/layers/layer_steps.h"
 #include "metaserver/machine/rows/trash_rows.h"
 #include "metaserver/machine/trash/trash_steps.h"
+#include "metaserver/runtime/outcome.h"
 
 namespace cairn {
 namespace {
@@ -34,8 +35,14 @@ bool IsTrashDue(const v1::TrashBooks& trash, uint64_t clock_ms) {
 
 }  // namespace
 
-TrashPurger::TrashPurger(Parts parts)
-    : parts_(std::move(parts)), forecast_(parts_.clock, parts_.tell_room) {
+TrashPurger::TrashPurger(Parts parts, TaskScheduler& tasks)
+    : parts_(std::move(parts)),
+      forecast_(parts_.clock, parts_.tell_room),
+      task_(tasks.EverySecond("trash-purger", TaskScope::kAlways, [this] {
+        Tick();
+        absl::MutexLock lock(&mu_);
+        return std::exchange(purge_error_, OkStatus());
+      })) {
   parts_.state.Subscribe([this](const auto& applied) { forecast_.Follow(applied); });
 }
 
@@ -91,6 +98,7 @@ void TrashPurger::Tick() {
   is_fair_ = parts_.shares != nullptr && state->cluster_version() >= kRetainedSpaceClusterVersion;
   const v1::TrashBooks& trash = state->books().trash();
   const SpaceShortage shortage = MeasureShortage(trash);
+  task_.SetBacklog(trash.sums().entries());
   forecast_.Tick(*view, trash,
                  {.can_purge = CanFreeChunks(trash),
                   .disks_free_space = shortage.transient_bytes > 0,
@@ -232,6 +240,8 @@ void TrashPurger::Propose(v1::TrashCommand::Purge purge) {
   const auto go_on = [this, last = std::move(purge)](const Result<v1::Outcome>& outcome) {
     const Result<v1::StateRecord> state = LoadState(*parts_.state.View());
     if (!outcome || !state || outcome->purged().entries() + outcome->purged().bytes() == 0) {
+      absl::MutexLock lock(&mu_);
+      purge_error_ = StatusOfOutcome(outcome);
       is_purging_ = false;  // The next tick looks again.
       return;
     }

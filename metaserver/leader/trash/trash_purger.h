@@ -14,6 +14,7 @@
 #include "metaserver/leader/trash/space_forecast.h"
 #include "metaserver/leader/trash/trash_shares.h"
 #include "metaserver/runtime/replicated_state.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -29,7 +30,7 @@ struct SpaceShortage {
   bool is_degraded = false;     // Copies are missing, or a disk is being drained.
 };
 
-// It has no thread. Thread-safe, and must outlive the proposals of its state.
+// Thread-safe, and must outlive the proposals of its state.
 class TrashPurger {
  public:
   struct Parts {
@@ -43,7 +44,7 @@ class TrashPurger {
     std::function<void()> recount = nullptr;  // Asks for new shares, and does not block.
   };
 
-  explicit TrashPurger(Parts parts);
+  TrashPurger(Parts parts, TaskScheduler& tasks);
 
   // Every metaserver calls it each second, so that a new leader knows at once of the room to come.
   void Tick();
@@ -83,6 +84,8 @@ class TrashPurger {
   std::optional<BootTime> last_metadata_purge_ ABSL_GUARDED_BY(mu_);
   BootTime next_for_metadata_ ABSL_GUARDED_BY(mu_){};
   BootTime next_event_ ABSL_GUARDED_BY(mu_){};
+  Status purge_error_ ABSL_GUARDED_BY(mu_);  // Not yet reported to the scheduler.
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

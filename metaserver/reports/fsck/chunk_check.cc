@@ -7,10 +7,10 @@
 
 #include "common/await.h"
 #include "common/logging.h"
-#include "metaserver/leader/reclaim/countdown.h"
 #include "metaserver/machine/cluster/restore.h"
 #include "metaserver/reports/fsck/layer_check.h"
 #include "metaserver/reports/search/file_paths.h"
+#include "metaserver/runtime/countdown.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/logging.h"
-#include "metaserver/leader/reclaim/countdown.h"
+#include "metaserver/runtime/countdown.h"
 
 namespace cairn {
 namespace {

@@ -6,7 +6,8 @@
 #include <string>
 
 #include "cairn/v1/monitoring.pb.h"
-#include "metaserver/reports/health/health.h"
+#include "metaserver/leader/disks/cluster_shape.h"
+#include "metaserver/reports/search/server_health.h"
 
 namespace cairn {
 

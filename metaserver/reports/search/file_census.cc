@@ -19,12 +19,14 @@ void LimitPaths(google::protobuf::RepeatedPtrField<v1::HealthItem>& items, int m
   }
 }
 
-void FileCensus::Start() {
-  thread_.Start("file-census", std::chrono::hours(1), [this] {
-    const BootTime began = clock_.Now();
-    if (Step()) thread_.TickWithin(clock_.Now() - began);
-  });
-}
+FileCensus::FileCensus(ReplicatedState& state, TaskScheduler& tasks, int page_entries)
+    : state_(state),
+      clock_(tasks.clock()),
+      page_entries_(page_entries),
+      task_(tasks.Add("file-census", {TaskScope::kOnDemand}, [this] {
+        const BootTime began = clock_.Now();
+        return Step() ? clock_.Now() - began : kUntilWoken;
+      })) {}
 
 void FileCensus::Fill(const std::shared_ptr<const MapSnapshot>& map, const ServersHealth& servers,
                       v1::GetHealthResponse& health) {
@@ -55,7 +57,7 @@ void FileCensus::Ask(Question question) {
   if (running_ || (finished_ && question.asked < finished_->fresh_until)) return;
   running_ = Search{std::make_shared<const Question>(std::move(question)), {}, {}, {}};
   running_->progress.add_stack()->set_directory(kRootInode.value);
-  thread_.Wake();
+  task_.Wake();
 }
 
 v1::FilesAtRisk FileCensus::Answer(v1::Risk risk) const {

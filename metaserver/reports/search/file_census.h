@@ -1,6 +1,6 @@
 // Gives health items the files that they are about, without making a request wait for a search.
 //
-// A request only says what is at risk now, and takes what is known. A thread searches a page at a
+// A request only says what is at risk now, and takes what is known. A task searches a page at a
 // time, and rests for as long as it has worked. Nothing is searched unless somebody asks.
 #pragma once
 
@@ -9,9 +9,9 @@
 
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/admin.pb.h"
-#include "common/periodic_thread.h"
 #include "metaserver/reports/search/file_search.h"
 #include "metaserver/runtime/replicated_state.h"
+#include "metaserver/runtime/task_scheduler.h"
 
 namespace cairn {
 
@@ -21,18 +21,14 @@ void LimitPaths(google::protobuf::RepeatedPtrField<v1::HealthItem>& items, int m
 // Thread-safe. Its parts must outlive it.
 class FileCensus {
  public:
-  FileCensus(ReplicatedState& state, const Clock& clock, int page_entries = kEntriesPerTreePage)
-      : state_(state), clock_(clock), page_entries_(page_entries) {}
-
-  void Start();
-  void Stop() { thread_.Stop(); }
+  FileCensus(ReplicatedState& state, TaskScheduler& tasks, int page_entries = kEntriesPerTreePage);
 
   // Fills in `files` of the items that name a risk there. A result is used only if its search has
   // looked for all that is at risk now, so an old one may name files that have since been repaired.
   void Fill(const std::shared_ptr<const MapSnapshot>& map, const ServersHealth& servers,
             v1::GetHealthResponse& health);
 
-  // Searches one page. Returns false if there was nothing to do. The thread calls this.
+  // Searches one page. Returns false if there was nothing to do.
   bool Step();
 
  private:
@@ -59,7 +55,7 @@ class FileCensus {
   absl::Mutex mu_;  // It is never held while rows are read.
   std::optional<Search> running_ ABSL_GUARDED_BY(mu_);
   std::optional<Search> finished_ ABSL_GUARDED_BY(mu_);
-  PeriodicThread thread_;
+  ScheduledTask& task_;
 };
 
 }  // namespace cairn

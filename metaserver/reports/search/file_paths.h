@@ -14,7 +14,6 @@
 namespace cairn {
 
 inline constexpr size_t kMostEntriesSearched = 200000;
-inline constexpr size_t kMostPathBytes = 255;
 
 // Fills in the paths of findings about files that exist: absolute; "..." in front of what was found
 // of one that is too long or too deep, or whose directories were not found; empty when the file was

@@ -8,6 +8,6 @@ cairn_test(coordination_simulation_test SIMULATOR SOURCES simulation_test.cc
 
 # The objects with bugs, which ../delegation makes, take precedence over the library's own.
 cairn_executable(coordination_simulation_bugs_test SOURCES seeded_bugs_test.cc
-                 DEPS coordination_scenarios cairn_metadata_with_bugs cairn_meta_api cairn_test_main)
+                 DEPS coordination_scenarios cairn_meta_with_bugs cairn_meta_api cairn_test_main)
 cairn_nightly_test(coordination_simulation_bugs_test 900)
 target_compile_definitions(coordination_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)

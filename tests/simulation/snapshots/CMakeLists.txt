@@ -6,6 +6,6 @@ set_tests_properties(snapshot_simulation_long PROPERTIES LABELS nightly TIMEOUT 
 
 # The objects with bugs, which ../delegation makes, take precedence over the library's own.
 cairn_executable(snapshot_simulation_bugs_test SOURCES seeded_bugs_test.cc ${parts}
-                 DEPS cairn_metadata_with_bugs cairn_meta_api cairn_test_main)
+                 DEPS cairn_meta_with_bugs cairn_meta_api cairn_test_main)
 cairn_nightly_test(snapshot_simulation_bugs_test 1200)
 target_compile_definitions(snapshot_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)

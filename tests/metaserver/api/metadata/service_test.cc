@@ -20,8 +20,10 @@ void ServiceTest::Start() {
   tokens_ = std::make_unique<TokenIssuer>(*state_, *admission_, clock_);
   notices_ = std::make_unique<Notices>(clock_);
   leases_ = std::make_unique<LeaseTable>(clock_, *notices_, most_leases_);
+  tasks_ = std::make_unique<TaskScheduler>(clock_);
+  tasks_->Follow(*state_);
   service_ = std::make_unique<MetadataService>(*state_, *sessions_, *notices_, *leases_, cluster_,
-                                               cluster_, *tokens_);
+                                               cluster_, *tokens_, *tasks_);
   dispatcher_ = std::make_unique<Dispatcher>();
   service_->keeper().OnLeadership(Term(1));
   service_->Register(*dispatcher_);

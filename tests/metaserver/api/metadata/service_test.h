@@ -126,6 +126,7 @@ class ServiceTest : public ::testing::Test {
   PeerIdentity peer_;
   uint64_t sequence_ = 0;
   bool keeps_replies_ = true;  // false: each request says that all before it are answered
+  std::unique_ptr<TaskScheduler> tasks_;
   std::unique_ptr<ReplicatedState> state_;
   MemoryLog* log_ = nullptr;
   std::unique_ptr<AdmissionCache> admission_;

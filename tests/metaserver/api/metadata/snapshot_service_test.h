@@ -157,6 +157,7 @@ class SnapshotServiceTest : public DelegationServiceTest {
     Restart();
     service_->snapshots().SetEras(&eras_);
     service_->snapshots().NoteLeadership(Term(1));
+    tasks_->RunNow("snapshot-resume");
     recalls_.clear();
     OpenWithLeases("mount");
     OpenWithLeases("other");

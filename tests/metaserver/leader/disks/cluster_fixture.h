@@ -32,8 +32,8 @@ class ClusterFixture : public ::testing::Test {
   void RestartMetaserver() {
     registry_ = std::make_unique<ServerRegistry>(clock_);
     maps_ = std::make_unique<MapCache>(state_);
-    monitor_ = std::make_unique<MemberMonitor>(state_, *maps_, *registry_, clock_);
-    moves_ = std::make_unique<MoveMonitor>(state_, *maps_, *registry_, clock_);
+    monitor_ = std::make_unique<MemberMonitor>(state_, *maps_, *registry_, tasks_);
+    moves_ = std::make_unique<MoveMonitor>(state_, *maps_, *registry_, tasks_);
     admission_ = std::make_unique<AdmissionCache>(state_);
     membership_ = std::make_unique<Membership>(
         state_, *maps_, *registry_, clock_, [this] { ++wakes_; },
@@ -244,6 +244,7 @@ class ClusterFixture : public ::testing::Test {
 
   ManualClock clock_;
   FakeState state_;
+  TaskScheduler tasks_{clock_};  // Never run: tests call the components directly.
   std::unique_ptr<ServerRegistry> registry_;
   std::unique_ptr<MapCache> maps_;
   std::unique_ptr<MemberMonitor> monitor_;

@@ -12,8 +12,9 @@ class EraWatchTest : public ClusterFixture {
  protected:
   void SetUp() override {
     Build(3, 3);
-    watch_.emplace(state_, *maps_, *registry_, *admission_,
-                   [this](const v1::ServerRecord& disk, Deadline) { prompted_.insert(disk.id()); });
+    watch_.emplace(
+        state_, *maps_, *registry_, *admission_,
+        [this](const v1::ServerRecord& disk, Deadline) { prompted_.insert(disk.id()); }, tasks_);
     membership_->SetEras(&*watch_);
     RaiseEra();
   }

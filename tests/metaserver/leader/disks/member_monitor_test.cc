@@ -188,11 +188,14 @@ TEST_F(MemberMonitorTest, TheThreadLooksByItself) {
   Build(3, 3);
   servers_[2].incarnation++;
   ASSERT_THAT(Join(2), IsOk());
-  monitor_->Start();
-  monitor_->Wake();
+  TaskScheduler tasks(clock_);
+  tasks.Follow(state_);
+  MemberMonitor monitor(state_, *maps_, *registry_, tasks);
+  tasks.Start();
+  monitor.Wake();
   const Deadline deadline = Deadline::After(10s);
   while (state_.group_updates() == 0 && !deadline.Passed()) std::this_thread::yield();
-  monitor_->Stop();
+  tasks.Stop();
   EXPECT_GT(state_.group_updates(), 0);
 }
 

@@ -18,7 +18,7 @@ class RepairWatchTest : public ClusterFixture {
     join_events_ = state_.State().next_event();
     StartWatch();
   }
-  void StartWatch() { watch_ = std::make_unique<RepairWatch>(state_, *maps_, *registry_, clock_); }
+  void StartWatch() { watch_ = std::make_unique<RepairWatch>(state_, *maps_, *registry_, tasks_); }
   void Lose(uint32_t server) {
     Kill(server);
     Pass(5s);
@@ -117,13 +117,16 @@ TEST_F(RepairWatchTest, StopsWhenTold) {
   state_.on_propose = [&](const v1::Command&) {
     if (!looked.HasBeenNotified()) looked.Notify();
   };
-  watch_->Start();
+  TaskScheduler tasks(clock_);
+  tasks.Follow(state_);
+  RepairWatch watch(state_, *maps_, *registry_, tasks);
+  tasks.Start();
   EXPECT_TRUE(looked.WaitForNotificationWithTimeout(absl::Seconds(30)));
-  EXPECT_EQ(Running("repair-watch"), 1);
-  watch_->Stop();
+  EXPECT_EQ(Running("task-tick"), 1);
+  tasks.Stop();
   // The system lists a thread for a moment after it was joined.
   const Deadline patience = Deadline::After(10s);
-  while (Running("repair-watch") > 0) ASSERT_FALSE(patience.Passed());
+  while (Running("task-tick") > 0) ASSERT_FALSE(patience.Passed());
 }
 
 }  // namespace

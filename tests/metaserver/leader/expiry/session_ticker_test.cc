@@ -18,13 +18,10 @@ class SessionTickerTest : public StampedCluster {
     session_ = SessionId(state_.ProposeAndWait(command).value().session());
     sessions_.Add(session_);
   }
-  // A ticker paces its looks at the sessions by the real clock, so each second gets a new one.
   void RunAndTick(Duration time) {
     for (Duration passed{0}; passed < time; passed += 1s) {
       Run(1s);
-      SessionTicker ticker({&service_.keeper(), &notices_, &leases_, &tokens_, &locks_,
-                            &membership_->metadata_guard(), NoFences});
-      ticker.Tick();
+      ASSERT_THAT(ticker_.Tick(), IsOk());
     }
   }
   static uint64_t NoFences() { return 0; }
@@ -34,8 +31,12 @@ class SessionTickerTest : public StampedCluster {
   Notices notices_{clock_};
   LeaseTable leases_{clock_, notices_};
   TokenIssuer tokens_{state_, *admission_, clock_};
-  MetadataService service_{state_, sessions_, notices_, leases_, *resources_, *resources_, tokens_};
+  MetadataService service_{state_,      sessions_,   notices_, leases_,
+                           *resources_, *resources_, tokens_,  tasks_};
   LockRelease locks_{state_, NoFences, [](const v1::Outcome&) {}};
+  SessionTicker ticker_{{&service_.keeper(), &notices_, &leases_, &tokens_, &locks_,
+                         &membership_->metadata_guard(), NoFences},
+                        tasks_};
   SessionId session_;
 };
 

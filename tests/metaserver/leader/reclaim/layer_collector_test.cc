@@ -34,7 +34,7 @@ class LayerCollectorTest : public LayerFixture {
                                ++recalls_;
                                done(StatusOfPropose(command));
                              },
-                             clock_}};
+                             tasks_}};
 };
 
 TEST_F(LayerCollectorTest, RestsAndProposesNothingWithoutMarks) {

@@ -31,7 +31,7 @@ class ReaperTest : public ClusterFixture {
  protected:
   void SetUp() override {
     Build(3, 3);
-    reaper_ = std::make_unique<Reaper>(state_, *maps_, *registry_, remover_, clock_);
+    reaper_ = std::make_unique<Reaper>(state_, *maps_, *registry_, remover_, tasks_);
   }
   v1::InodeRecord MakeFile(uint64_t inode, uint32_t chunks) {
     v1::InodeRecord record;

@@ -16,7 +16,7 @@ class RuleS10Pruner : public LayerFixture {
   }
 
   size_t PrunedChunks(bool is_disk_full = false) {
-    PacedScan scan(state_, clock_);
+    PacedScan scan(state_, tasks_, "pruner", OkStatus);
     (void)LayerPruner({state_, *maps_, Folds(), clock_}, *this, scan).RunPass(is_disk_full).ok();
     return folded_[0].size();
   }

@@ -47,6 +47,7 @@ class TrashPurgerTest : public ::testing::Test {
   uint64_t metadata_bytes_ = kDiskBytes;
   std::optional<uint64_t> room_;
   MemoryMetaserver leader_{log_, clock_, Term(1), nullptr, {.trash_seconds = 3600}};
+  TaskScheduler tasks_{clock_};
   TrashPurger purger_{
       {leader_.state(), clock_,
        [this] { return SpaceShortage{excess_bytes_, urgent_bytes_, false, transient_bytes_}; },
@@ -56,7 +57,8 @@ class TrashPurgerTest : public ::testing::Test {
          space.available_bytes = metadata_bytes_;
          return space;
        },
-       [this](std::optional<uint64_t> bytes) { room_ = bytes; }}};
+       [this](std::optional<uint64_t> bytes) { room_ = bytes; }},
+      tasks_};
 };
 
 TEST_F(TrashPurgerTest, OneTickPurgesAllThatIsDueAndAnEmptyTrashCostsNoLogEntry) {

@@ -27,7 +27,7 @@ class FileCensusTest : public RisksFixture {
     return 3 * kChunk * static_cast<uint64_t>(ActiveGroups(server));
   }
 
-  FileCensus census_{state_, clock_, 1};
+  FileCensus census_{state_, tasks_, 1};
 };
 
 TEST_F(FileCensusTest, NothingIsSearchedWhileAllIsWellOrNobodyAsks) {

@@ -1,20 +1,16 @@
-#include "metaserver/leader/accounting/books_admin.h"
+#include "metaserver/api/admin/books_admin.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "common/cluster_version.h"
+#include "metaserver/leader/accounting/accounting_task.h"
 #include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/runtime/outcome.h"
 
 namespace cairn {
 namespace {
 
-// Other commands wait for one step at most, which takes some milliseconds.
-constexpr uint32_t kRowsPerCountStep = 512;
-constexpr uint64_t kFeedBytesPerCut = 4u << 20;
-// A leader that is at its reserve keeps only so much of the feed, so that removals free room.
-constexpr uint64_t kLeastFeedBytes = 1u << 20;
 constexpr uint64_t kMostFeedBytes = uint64_t{64} << 30;
 // A check that nobody asks about is given up.
 constexpr Duration kCheckPatience = std::chrono::seconds(60);
@@ -43,37 +39,7 @@ void BooksAdmin::Stop() {
   lock.Release();  // The check takes the lock to learn that it is to end.
 }
 
-// ---- The count and the feed ----
-
-std::optional<v1::KeepBooksCommand> BooksAdmin::NextStep() const {
-  if (!state_.Serves()) return std::nullopt;
-  const Result<v1::StateRecord> state = LoadState(*state_.View());
-  if (!state || state->cluster_version() < kBooksClusterVersion || state->has_restore()) {
-    return std::nullopt;
-  }
-  const v1::Books& books = state->books();
-  const bool is_short = books.feed_bytes() > kLeastFeedBytes && !state_.HasRoomFor(1);
-  const uint64_t limit = is_short ? kLeastFeedBytes : FeedLimitOf(books);
-  v1::KeepBooksCommand step;
-  // The newest block is kept whatever its size, and may take the feed somewhat above its limit.
-  if (books.feed_bytes() > limit + kLeastFeedBytes) {
-    step.set_cut_feed_bytes(std::min(books.feed_bytes() - limit, kFeedBytesPerCut));
-  } else if (!CheckHasSums(*state).ok()) {
-    step.set_count_rows(kRowsPerCountStep);
-  } else {
-    return std::nullopt;
-  }
-  return step;
-}
-
-void BooksAdmin::Tick() {
-  std::optional<v1::KeepBooksCommand> step = NextStep();
-  if (!step || has_step_under_way_.exchange(true)) return;
-  state_.Propose(BooksCommand(*std::move(step)), [this](const Result<v1::Outcome>& outcome) {
-    has_step_under_way_ = false;
-    if (StatusOfOutcome(outcome).ok()) Tick();  // Otherwise the next tick tries again.
-  });
-}
+// ---- The feed ----
 
 Result<v1::FeedStatus> BooksAdmin::DescribeFeed() const {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*state_.View()));

@@ -1,7 +1,6 @@
-// What the leader does for the books by itself, and what administrators ask of them.
+// Serves the administrators' requests about the change feed and the usage totals.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -23,16 +22,12 @@ class BooksAdmin {
   ~BooksAdmin() { Stop(); }
 
   void Register(Dispatcher& dispatcher);
-  // Goes on with the count, and cuts the feed if it is above its limit or room is short. One step
-  // is in the log at a time, and each begins the next. Call it about once a second.
-  void Tick();
   void Stop();
 
  private:
   using CheckCall = Call<v1::CheckSumsRequest, v1::CheckSumsResponse>;
   using SetFeedCall = Call<v1::SetFeedRequest, v1::FeedStatus>;
 
-  std::optional<v1::KeepBooksCommand> NextStep() const;
   Result<v1::FeedStatus> DescribeFeed() const;
   void SetFeed(const SetFeedCall& call);
   void Check(const CheckCall& call);
@@ -40,7 +35,6 @@ class BooksAdmin {
   void RunCheck();
 
   ReplicatedState& state_;
-  std::atomic<bool> has_step_under_way_{false};
 
   absl::Mutex mu_;
   bool is_stopped_ ABSL_GUARDED_BY(mu_) = false;

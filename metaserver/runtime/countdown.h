@@ -1,10 +1,12 @@
-// Waits for answers that come on other threads.
+// Waits for answers that come on other threads. Tasks block only here, and a simulator replaces
+// the wait by linking its own AwaitUntil().
 #pragma once
 
 #include <cstddef>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "common/await.h"
 
 namespace cairn {
 
@@ -20,8 +22,8 @@ class Countdown {
   // REQUIRES: each callback runs by a deadline of its own.
   void Wait() {
     absl::MutexLock lock(&mu_);
-    mu_.Await(absl::Condition(
-        +[](size_t* left) { return *left == 0; }, &left_));
+    const auto is_done = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return left_ == 0; };
+    while (!AwaitUntil(mu_, is_done, Deadline::After(std::chrono::hours(1)))) continue;
   }
 
  private:
