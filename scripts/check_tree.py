@@ -20,6 +20,13 @@ MAX_PUBLIC_FIELDS = 12
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
             "client", "monitoring", "health"]
 COVERED_BY = {
+    "metaserver/machine/usage/readiness.cc": "tests/metaserver/machine/apply/observers_test.cc",
+    **dict.fromkeys(
+        ["metaserver/group_watch.cc", "metaserver/services.cc", "metaserver/storage.cc"],
+        "tests/metaserver/server_test.cc"),
+    "metaserver/leader/accounting/accounting_task.cc":
+        "tests/metaserver/api/admin/books_admin_test.cc",
+    "metaserver/reports/search/server_health.cc": "tests/metaserver/reports/health/health_test.cc",
     **dict.fromkeys(["client/server_observer.cc", "metaserver/api/metadata/wait_handlers.cc",
                      "rpc/link_state.cc", "rpc/server_probes.cc"],
                     "tests/cluster/monitoring/doctor_test.py"),
@@ -69,7 +76,7 @@ COVERED_BY = {
         "tests/metaserver/api/metadata/snapshot_handlers_test.cc",
     "metaserver/reports/health/schedule_health.cc":
         "tests/metaserver/leader/snapshots/schedules_test.cc",
-    "metaserver/machine/layers/clone_file.cc":
+    "metaserver/machine/snapshots/clone_file.cc":
         "tests/metaserver/api/metadata/clone_handlers_test.cc",
     "metaserver/leader/snapshots/cold_files.cc":
         "tests/metaserver/api/metadata/clone_handlers_test.cc",
@@ -98,6 +105,7 @@ COVERED_BY = {
         ["client/mapped_holes.cc", "client/metadata/user_threads.cc",
          "metaserver/leader/transactions/freeze_check.cc",
          "metaserver/machine/frozen/frozen_listing.cc",
+         "metaserver/machine/transactions/freeze_scope.cc",
          "metaserver/machine/queues/job_access.cc", "metaserver/machine/trash/moved_trash.cc"],
         "tests/cluster/users/isolation_test.py"),
     "cli/trash/database_servers.cc": "tests/cluster/snapshots/live_databases_test.py",
@@ -221,9 +229,9 @@ COVERED_BY = {
     "client/local_read/local_page_view.cc": "tests/chunkserver/local/local_page_test.cc",
     "client/metadata/file_calls.cc": "tests/cluster/accounting/books_test.py",
     "metaserver/machine/feed/feed_writer.cc": "tests/metaserver/machine/feed/feed_reader_test.cc",
-    "metaserver/machine/rows/name_rows.cc": "tests/metaserver/machine/apply/bookkeeper_test.cc",
-    "metaserver/machine/usage/sum_check.cc": "tests/metaserver/machine/apply/bookkeeper_test.cc",
-    "metaserver/machine/usage/sums.cc": "tests/metaserver/machine/apply/bookkeeper_test.cc",
+    "metaserver/machine/rows/name_rows.cc": "tests/metaserver/machine/apply/observers_test.cc",
+    "metaserver/machine/usage/sum_check.cc": "tests/metaserver/machine/apply/observers_test.cc",
+    "metaserver/machine/usage/sums.cc": "tests/metaserver/machine/apply/observers_test.cc",
     "client/metadata/quota_calls.cc": "tests/cluster/accounting/quota_test.py",
     "metaserver/api/admin/user_health.cc": "tests/cluster/accounting/home_quotas_test.py",
     "metaserver/leader/proposals/quota_watch.cc":
@@ -257,7 +265,7 @@ COVERED_BY = {
         "tests/metaserver/machine/transactions/transact_test.cc",
     "metaserver/machine/transactions/transaction_run.cc":
         "tests/metaserver/machine/transactions/transact_test.cc",
-    "metaserver/machine/apply/keep_books.cc": "tests/metaserver/machine/apply/bookkeeper_test.cc",
+    "metaserver/machine/cluster/keep_books.cc": "tests/metaserver/machine/apply/observers_test.cc",
     "namespace/rows/find_inode.cc": "tests/metaserver/api/metadata/files_handlers_test.cc",
     "rpc/grpc_watch.cc": "tests/cluster/accounting/books_test.py",
     "client/metadata/conversions.cc": "tests/client/file_system_test.cc",
@@ -287,7 +295,7 @@ COVERED_BY = {
     "metaserver/api/backup/backup_source.cc": "tests/metaserver/api/backup/backup_service_test.cc",
     "metaserver/machine/apply/command_table.cc":
         "tests/metaserver/machine/apply/required_version_test.cc",
-    "metaserver/machine/apply/commit_changes.cc":
+    "metaserver/machine/cluster/commit_changes.cc":
         "tests/metaserver/api/metadata/delegation_handlers_test.cc",
     "metaserver/api/metadata/metadata_service.cc": "tests/metaserver/api/metadata/pipeline_test.cc",
     "metaserver/leader/proposals/orphan_release.cc":

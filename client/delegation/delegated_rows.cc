@@ -8,7 +8,6 @@
 #include "cairn/v1/records.pb.h"
 #include "common/hash.h"
 #include "namespace/delegation_bug.h"
-#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn::client {

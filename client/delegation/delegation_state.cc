@@ -9,7 +9,6 @@
 #include "namespace/limits.h"
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/unnamed.h"
-#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 #include "namespace/snapshot_ids.h"

@@ -14,7 +14,6 @@
 #include "namespace/operations/operations.h"
 #include "namespace/operations/queries.h"
 #include "namespace/operations/unnamed.h"
-#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 #include "namespace/runs.h"

@@ -4,7 +4,6 @@
 
 #include "cairn/v1/command.pb.h"
 #include "client/delegation/commands.h"
-#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn::client {

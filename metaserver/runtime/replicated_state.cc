@@ -12,7 +12,7 @@
 #include "common/logging.h"
 #include "common/rising_clock.h"
 #include "metaserver/machine/apply/apply.h"
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
 #include "metaserver/machine/apply/required_version.h"
 #include "metaserver/machine/snapshots/past_view.h"
 #include "metaserver/runtime/countdown.h"

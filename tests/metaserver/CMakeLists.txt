@@ -59,7 +59,7 @@ cairn_test(cairn_backup_test
           api/backup/directory_export_test.cc leader/group/successor_watch_test.cc leader/group/space_handover_test.cc
   DEPS cairn_meta_api)
 cairn_test(cairn_books_test
-  SOURCES machine/apply/bookkeeper_test.cc api/admin/books_admin_test.cc leader/accounting/change_feed_test.cc
+  SOURCES machine/apply/observers_test.cc api/admin/books_admin_test.cc leader/accounting/change_feed_test.cc
           machine/feed/feed_reader_test.cc machine/usage/usage_test.cc machine/apply/namespace.cc
           api/metadata/files_handlers_test.cc api/metadata/service_test.cc api/admin/quota_admin_test.cc
           machine/quotas/quota_keeper_test.cc api/metadata/quota_handlers_test.cc
@@ -79,7 +79,7 @@ cairn_test(cairn_operations_test
           machine/cluster/create_groups_test.cc machine/cluster/found_cluster_test.cc
           machine/cluster/group_checks_test.cc machine/cluster/join_server_test.cc
           machine/cluster/name_metaserver_test.cc machine/apply/namespace.cc machine/cluster/note_repair_test.cc
-          machine/cluster/open_session_test.cc machine/cluster/remove_server_test.cc machine/apply/replies_test.cc
+          machine/cluster/open_session_test.cc machine/cluster/remove_server_test.cc machine/rows/replies_test.cc
           machine/cluster/reserve_inodes_test.cc machine/cluster/rotate_token_key_test.cc
           machine/cluster/set_layout_test.cc machine/cluster/set_pool_test.cc machine/cluster/set_server_test.cc
           machine/cluster/set_settings_test.cc machine/cluster/start_scrub_test.cc machine/cluster/update_groups_test.cc

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/quota_id.h"
 #include "namespace/rows/rows.h"
 #include "tests/support/new_cluster.h"

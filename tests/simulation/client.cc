@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
+#include "metaserver/machine/rows/replies.h"
 #include "tests/simulation/administration.h"
 #include "tests/simulation/machine.h"
 #include "tests/simulation/process.h"

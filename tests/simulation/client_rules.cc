@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
 
 namespace cairn::simulation {
 

@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/trash_rows.h"
 #include "metaserver/machine/snapshots/past_view.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/state_hash.h"
 #include "tests/metaserver/machine/apply/walk.h"
 
@@ -64,7 +64,7 @@ void FeatureRules::CheckRows(const ReadView& view, const v1::StateRecord& record
     if (!fault.empty()) violations_.Add("M11", std::move(fault));
   }
   CheckTrash(view, record.books().trash());
-  ForEachRow<v1::SnapshotRow>(view, kSnapshotPrefix, [&](const v1::SnapshotRow& snapshot) {
+  ForEachRow<v1::SnapshotRow>(view, schema::kSnapshotPrefix, [&](const v1::SnapshotRow& snapshot) {
     if (IsShown(snapshot)) CheckSnapshot(view, snapshot);
   });
 }

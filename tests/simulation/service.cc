@@ -2,8 +2,9 @@
 
 #include <utility>
 
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/snapshots/snapshot_steps.h"
 #include "namespace/rows/rows.h"
 #include "tests/simulation/harness_bug.h"
 #include "tests/simulation/machine.h"

@@ -5,8 +5,10 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/leader/accounting/accounting_task.h"
-#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/feed/feed_writer.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "metaserver/runtime/outcome.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "common/cluster_version.h"
 #include "common/logging.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/quotas/quota_status.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/find_inode.h"
 #include "namespace/rows/scan_rows.h"
 

@@ -8,8 +8,8 @@
 #include "metaserver/machine/cluster/restore.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/runtime/outcome.h"
-#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {

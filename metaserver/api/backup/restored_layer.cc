@@ -35,7 +35,8 @@ Result<std::map<InodeId, Row>> LoadSomeRows(const ReadView& view, const std::str
 Result<std::optional<InodeId>> RestoredLayer::Load(const ReadView& view, InodeId from,
                                                    std::vector<RestoredLayer>& layers) {
   std::optional<InodeId> end;
-  ASSIGN_OR_RETURN(const auto rows, LoadSomeRows<v1::LayerRecord>(view, LayerKey(from), end));
+  ASSIGN_OR_RETURN(const auto rows,
+                   LoadSomeRows<v1::LayerRecord>(view, schema::LayerKey(from), end));
   ASSIGN_OR_RETURN(const auto inodes,
                    LoadSomeRows<v1::InodeRecord>(view, schema::InodeKey(from), end));
   std::map<InodeId, std::pair<const v1::InodeRecord*, const v1::LayerRecord*>> numbers;

@@ -9,8 +9,8 @@
 
 #include "common/hash.h"
 #include "metaserver/machine/apply/apply.h"
-#include "metaserver/machine/apply/replies.h"
 #include "metaserver/machine/rows/reach.h"
+#include "metaserver/machine/rows/replies.h"
 #include "metaserver/store/cached_view.h"
 #include "namespace/operations/access_time.h"
 #include "namespace/operations/new_entry.h"

@@ -4,10 +4,10 @@
 
 #include "metaserver/api/metadata/pipeline.h"
 #include "metaserver/leader/snapshots/snapshots.h"
-#include "metaserver/machine/apply/bookkeeper.h"
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
 #include "metaserver/machine/frozen/frozen_trees.h"
-#include "metaserver/machine/layers/clone_file.h"
+#include "metaserver/machine/snapshots/clone_file.h"
+#include "metaserver/machine/usage/readiness.h"
 
 namespace cairn {
 namespace {

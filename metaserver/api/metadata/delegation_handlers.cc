@@ -9,7 +9,7 @@
 
 #include "common/logging.h"
 #include "metaserver/api/metadata/pipeline.h"
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
 #include "namespace/limits.h"
 
 namespace cairn {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "metaserver/api/metadata/pipeline.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/locks/locked_file.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {

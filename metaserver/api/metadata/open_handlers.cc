@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "metaserver/api/metadata/pipeline.h"
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
 #include "metaserver/machine/frozen/frozen_trees.h"
 #include "metaserver/machine/rows/reach.h"
 #include "namespace/names.h"

@@ -8,8 +8,8 @@
 
 #include "metaserver/api/metadata/pipeline.h"
 #include "metaserver/leader/transactions/coordination.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/frozen/frozen_trees.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/names.h"
 #include "namespace/operations/queries.h"
 

@@ -9,11 +9,11 @@
 #include "metaserver/api/metadata/pipeline.h"
 #include "metaserver/leader/snapshots/snapshot_listing.h"
 #include "metaserver/leader/snapshots/snapshots.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/diff.h"
 #include "metaserver/machine/snapshots/inherited_snapshots.h"
 #include "metaserver/machine/snapshots/retention.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -114,7 +114,8 @@ Result<v1::ListSnapshotsResponse> ListSnapshots(const HandlerParts& parts,
   for (const InheritedSnapshot& snapshot : inherited) {
     (*response.add_inherited() = DescribeSnapshot(snapshot.row)).clear_sums();
   }
-  ASSIGN_OR_RETURN(auto schedule, LoadRow<v1::SnapshotSchedule>(*view, ScheduleKey(directory)));
+  ASSIGN_OR_RETURN(auto schedule,
+                   LoadRow<v1::SnapshotSchedule>(*view, schema::ScheduleKey(directory)));
   if (!schedule) return response;
   *response.mutable_schedule() = *std::move(schedule);
   response.set_schedule_trouble(parts.snapshots.schedules().Troubles()[directory]);
@@ -198,7 +199,8 @@ Status CheckScheduleRequest(const ReadView& view, const ScheduleCall& call) {
   const InodeId directory(request.inode());
   const uint32_t uid = request.caller().uid();
   RETURN_IF_ERROR(CheckSnapshotRequest(view, request, 0));
-  ASSIGN_OR_RETURN(const auto before, LoadRow<v1::SnapshotSchedule>(view, ScheduleKey(directory)));
+  ASSIGN_OR_RETURN(const auto before,
+                   LoadRow<v1::SnapshotSchedule>(view, schema::ScheduleKey(directory)));
   if (before) RETURN_IF_ERROR(CheckNotOfAdministrator(view, call, *before));
   if (before && !IsRoot(request.caller()) && uid != before->uid()) {
     return Status::Error(ErrorCode::kPermission,
@@ -235,7 +237,8 @@ Result<v1::ScheduleSnapshotsResponse> CompleteSchedule(const ReadView& view,
                 "this needs cluster version 4: run 'cairn upgrade finalize'");
   }
   ASSIGN_OR_RETURN(const auto snapshots, FindSnapshots(view, directory));
-  ASSIGN_OR_RETURN(const auto before, LoadRow<v1::SnapshotSchedule>(view, ScheduleKey(directory)));
+  ASSIGN_OR_RETURN(const auto before,
+                   LoadRow<v1::SnapshotSchedule>(view, schema::ScheduleKey(directory)));
   if (SupportsCalendar(view) && !request.skips_grace()) {
     SpareExisting(snapshots, before.value_or(v1::SnapshotSchedule()), now, schedule);
   }

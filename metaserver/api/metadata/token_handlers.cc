@@ -62,7 +62,7 @@ void AddPreparation(InodeId file, v1::Command& command) {
   step.set_id(file.value);
 }
 
-// Only the bookkeeper knows whether a snapshot holds the file, so the command is tried on a view.
+// Only the observers know whether a snapshot holds the file, so the command is tried on a view.
 Result<bool> WouldGetNewTop(const HandlerParts& parts, InodeId file) {
   const std::unique_ptr<ReadView> view = parts.state.View();
   ASSIGN_OR_RETURN(MetadataTransaction txn, MetadataTransaction::Begin(*view));

@@ -3,13 +3,14 @@
 #include <memory>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "metaserver/api/metadata/pipeline.h"
 #include "metaserver/leader/transactions/coordination.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/queues/job_access.h"
 #include "metaserver/machine/queues/queue_status.h"
 #include "metaserver/machine/transactions/request_check.h"
 #include "metaserver/machine/transactions/transaction_run.h"
+#include "metaserver/machine/usage/readiness.h"
 
 namespace cairn {
 namespace {

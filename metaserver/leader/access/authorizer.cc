@@ -10,6 +10,7 @@
 #include "common/logging.h"
 #include "metaserver/machine/apply/required_version.h"
 #include "metaserver/machine/rows/reach.h"
+#include "namespace/operations/parents.h"
 #include "namespace/operations/queries.h"
 #include "namespace/rows/rows.h"
 #include "permissions/confinement.h"
@@ -211,7 +212,7 @@ Status Authorizer::CheckInside(const ReadView& view, const v1::Export& rule, Ses
   if (inside) return OkStatus();
   if (session != SessionId() && !sessions_.IsReclaimed(session)) return OpenFilesNotKnown(session);
   const uint64_t id = inode.attributes().inode();
-  if (inode.attributes().links() == 0 || !LinkCache::ListsAllParents(inode)) {
+  if (inode.attributes().links() == 0 || !ListsAllParents(inode)) {
     return Status::Error(ErrorCode::kStaleHandle, "inode {} must be looked up again", id);
   }
   return Status::Error(ErrorCode::kAccessDenied,
@@ -379,7 +380,7 @@ void Authorizer::NoteLink(const ReadView& view, const v1::Export& rule, const v1
   if (found.inode() == 0 || S_ISDIR(found.mode())) return;
   const InodeId inode(found.inode());
   const Result<v1::InodeRecord> record = LoadInode(view, inode);
-  if (record && !LinkCache::ListsAllParents(*record)) links_.Add(rule, inode, directory);
+  if (record && !ListsAllParents(*record)) links_.Add(rule, inode, directory);
 }
 
 // The contents of a small file travel with its attributes.

@@ -3,6 +3,8 @@
 #include <vector>
 
 #include "metaserver/machine/snapshots/inherited_snapshots.h"
+#include "namespace/operations/parents.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/snapshot_ids.h"
 #include "permissions/access.h"
@@ -21,12 +23,10 @@ bool IsTopOfExport(const ReadView& view, const v1::Export& rule, InodeId inode) 
 }
 
 Result<bool> IsExportedDirectory(const ReadView& view, const v1::Export& rule, uint64_t directory) {
-  for (uint64_t at = directory; at != 0;) {
-    ASSIGN_OR_RETURN(const auto record,
-                     LoadRow<v1::InodeRecord>(view, schema::InodeKey(InodeId(at))));
+  for (AncestorWalk at(view, InodeId{directory}); at; at.Up()) {
+    ASSIGN_OR_RETURN(const auto record, at.FindInode());
     if (!record || !SomeCallerMay(rule, record->attributes(), kMayExecute)) return false;
-    if (IsTopOfExport(view, rule, InodeId(at))) return true;
-    at = at == kRootInode.value ? 0 : record->parent();
+    if (IsTopOfExport(view, rule, at.id())) return true;
   }
   return false;
 }
@@ -60,11 +60,6 @@ bool SomeCallerMay(const v1::Export& rule, const v1::Attributes& attributes, uin
          (by_group && ((attributes.mode() >> 3) & mask) == mask);
 }
 
-bool LinkCache::ListsAllParents(const v1::InodeRecord& inode) {
-  const int listed = inode.other_parents_size() + (inode.parent() != 0 ? 1 : 0);
-  return IsDirectory(inode) || static_cast<uint32_t>(listed) >= inode.attributes().links();
-}
-
 void LinkCache::Add(const v1::Export& rule, InodeId inode, InodeId directory) {
   absl::MutexLock lock(&mu_);
   if (directories_.size() >= kMostCachedLinks) directories_.clear();
@@ -84,7 +79,7 @@ Result<bool> IsInExport(const ReadView& view, const v1::Export& rule, const Link
   if (inode.attributes().links() == 0) return false;
   std::vector<uint64_t> parents{inode.parent()};
   for (const uint64_t parent : inode.other_parents()) parents.push_back(parent);
-  if (!LinkCache::ListsAllParents(inode)) parents.push_back(links.DirectoryOf(rule, id).value);
+  if (!ListsAllParents(inode)) parents.push_back(links.DirectoryOf(rule, id).value);
   for (const uint64_t parent : parents) {
     ASSIGN_OR_RETURN(const bool inside, IsExportedDirectory(view, rule, parent));
     if (inside) return true;

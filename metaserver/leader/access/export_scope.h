@@ -27,8 +27,6 @@ bool SomeCallerMay(const v1::Export& rule, const v1::Attributes& attributes, uin
 // cache remembers where the clients of an export have found such files. Thread-safe.
 class LinkCache {
  public:
-  static bool ListsAllParents(const v1::InodeRecord& inode);
-
   void Add(const v1::Export& rule, InodeId inode, InodeId directory);
   // 0: not known.
   InodeId DirectoryOf(const v1::Export& rule, InodeId inode) const;

@@ -4,9 +4,10 @@
 #include <utility>
 
 #include "common/cluster_version.h"
-#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/usage/readiness.h"
 #include "metaserver/runtime/outcome.h"
+#include "namespace/rows/rows.h"
 
 namespace cairn {
 namespace {

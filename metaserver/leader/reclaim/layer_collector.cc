@@ -10,7 +10,7 @@
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/runtime/outcome.h"
-#include "namespace/rows/row_kinds.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {
@@ -44,7 +44,7 @@ Result<std::vector<v1::SnapshotRow>> FindRemovedSnapshots(const ReadView& view,
 Result<bool> IsWantedBelow(const ReadView& view, const LayerPlan& plan) {
   const InodeId below(plan.layer.below());
   if (plan.step.kind() != v1::LayerCommand::THAW || below == InodeId()) return false;
-  ASSIGN_OR_RETURN(const std::optional<std::string> mark, view.Get(LayerMarkKey(below)));
+  ASSIGN_OR_RETURN(const std::optional<std::string> mark, view.Get(schema::LayerMarkKey(below)));
   if (!mark) return false;
   ASSIGN_OR_RETURN(const LayerPlan lower, PlanLayerStep(view, below));
   return lower.step.kind() != v1::LayerCommand::REST;
@@ -72,7 +72,7 @@ class LayerCollector::UserRowCheck {
       return next == layer && ++found <= counted;
     };
     const std::string first = LayerUserKey(layer, {LayerUser::Kind::kNone, InodeId()});
-    RETURN_IF_ERROR(view.Scan(kLayerUserPrefix, first, count));
+    RETURN_IF_ERROR(view.Scan(schema::kLayerUserPrefix, first, count));
     next_in_use_ = next;
     if (found <= counted) return OkStatus();
     return Status::Error(ErrorCode::kCorruption, "the reference count of layer {} is too low: {}",
@@ -191,11 +191,11 @@ Status LayerCollector::CollectSnapshots(const std::vector<v1::SnapshotRow>& remo
 Status LayerCollector::VisitMarkedLayers(Round& round) {
   const InodeId first = std::exchange(next_layer_, InodeId());
   std::vector<InodeId> marked;
-  RETURN_IF_ERROR(
-      round.view->Scan(kLayerMarkPrefix, LayerMarkKey(first), [&](std::string_view key, auto) {
-        marked.emplace_back(schema::KeyNumber(key.substr(1)));
-        return marked.size() <= kMarksPerRound;
-      }));
+  RETURN_IF_ERROR(round.view->Scan(schema::kLayerMarkPrefix, schema::LayerMarkKey(first),
+                                   [&](std::string_view key, auto) {
+                                     marked.emplace_back(schema::KeyNumber(key.substr(1)));
+                                     return marked.size() <= kMarksPerRound;
+                                   }));
   task_.SetBacklog(marked.size());
   round.has_work = !marked.empty();
   for (size_t i = 0; i < marked.size(); ++i) {

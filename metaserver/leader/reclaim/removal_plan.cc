@@ -74,8 +74,9 @@ class RemovalPlanner {
         return !has_other;
       };
       const InodeId directory(cover.directory());
-      RETURN_IF_ERROR(ScanRows<v1::SnapshotRow>(view_, SnapshotPrefix(directory),
-                                                SnapshotKey(directory, cover.first_era()), visit));
+      RETURN_IF_ERROR(ScanRows<v1::SnapshotRow>(view_, schema::SnapshotPrefix(directory),
+                                                schema::SnapshotKey(directory, cover.first_era()),
+                                                visit));
     }
     return is_held && !has_other;
   }
@@ -158,7 +159,8 @@ class RemovalPlanner {
 Result<RemovalPage> PlanSnapshotRemoval(const ReadView& view, const v1::SnapshotRow& snapshot,
                                         std::string_view cursor, size_t most_rows) {
   // Names take no room on the disks, so only the saved inodes are read.
-  const std::string list = SavedRowListPrefix(InodeId(snapshot.directory()), snapshot.era());
+  const std::string list =
+      schema::SavedRowListPrefix(InodeId(snapshot.directory()), snapshot.era());
   const std::string inodes = SavedRowPrefix(schema::InodeKey(InodeId())).substr(0, 2);
   if (!cursor.empty() && !cursor.starts_with(inodes)) {
     return Fail(ErrorCode::kInvalidArgument, "invalid dry-run cursor");

@@ -40,11 +40,11 @@ Status VisitAllInodes(const ReadView& view, const std::function<bool()>& is_want
         return look(row.inode(), LayerUser::Kind::kSnapshot,
                     schema::KeyNumber(key.substr(key.size() - sizeof(uint64_t))));
       }));
-  const std::string large = TrashedInodeKey(InodeId()).substr(0, 1);
+  const std::string large = schema::TrashedInodeKey(InodeId()).substr(0, 1);
   RETURN_IF_ERROR(ScanRows<v1::TrashedInode>(view, large, large, [&](auto, const auto& row) {
     return look(row.inode(), LayerUser::Kind::kTrash);
   }));
-  const std::string small = TrashQueuePrefix(/*is_large=*/false);
+  const std::string small = schema::TrashQueuePrefix(/*is_large=*/false);
   RETURN_IF_ERROR(ScanRows<v1::QueuedTrash>(view, small, small, [&](auto, const auto& row) {
     return look(row.kept().inode(), LayerUser::Kind::kTrash);
   }));

@@ -31,8 +31,8 @@ InodeId NumberInShownSnapshot(const ReadView& view, const LayerUser& user) {
       if (IsShown(snapshot)) found = InodeInSlot(snapshot.slot(), user.id);
       return found == InodeId();
     };
-    (void)ScanRows<v1::SnapshotRow>(view, SnapshotPrefix(directory),
-                                    SnapshotKey(directory, cover.first_era()), visit)
+    (void)ScanRows<v1::SnapshotRow>(view, schema::SnapshotPrefix(directory),
+                                    schema::SnapshotKey(directory, cover.first_era()), visit)
         .ok();
     if (found != InodeId()) break;
   }

@@ -41,7 +41,8 @@ Status LayerPruner::RunPass(bool is_disk_full) {
   if (parts_.clock.Now() < next_era_) return {ErrorCode::kBusy, "the layer was pruned recently"};
   std::vector<Candidate> candidates;
   RETURN_IF_ERROR(scan_.ForEachPage<v1::LayerRecord>(
-      kLayerPrefix, std::string(kLayerPrefix), [&](const ReadView& view, const auto& page) {
+      schema::kLayerPrefix, std::string(schema::kLayerPrefix),
+      [&](const ReadView& view, const auto& page) {
         return FindCandidates(view, page, is_disk_full, candidates);
       }));
   if (candidates.empty()) return OkStatus();
@@ -66,7 +67,7 @@ Status LayerPruner::FindCandidates(const ReadView& view,
   std::vector<LayerFold> prunes;
   for (const auto& [key, layer] : page) {
     if (layer.users() < (is_disk_full ? 1 : 2) || candidates.size() >= kMaxPrunesPerPass) continue;
-    const InodeId id(schema::KeyNumber(key.substr(kLayerPrefix.size())));
+    const InodeId id(schema::KeyNumber(key.substr(schema::kLayerPrefix.size())));
     std::optional<LayerFold> prune =
         PlanPruneOf(view, id, UserCheck::kCount).value_or(std::nullopt);
     if (!prune) continue;

@@ -38,7 +38,7 @@ Status AddViewOfFile(const ReadView& view, LayerViewer& viewer) {
 }
 
 Status CheckUserRows(const ReadView& view, InodeId layer, uint64_t counted) {
-  const std::string prefix = LayerUserKey(layer, {}).substr(0, LayerKey(layer).size());
+  const std::string prefix = LayerUserKey(layer, {}).substr(0, schema::LayerKey(layer).size());
   uint64_t found = 0;
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](auto, auto) { return ++found <= counted; }));
   if (found == counted) return OkStatus();

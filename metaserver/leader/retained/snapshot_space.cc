@@ -36,7 +36,7 @@ Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const Pace
     std::vector<LayerFold> prunes;
     for (const auto& [key, layer] : page) {
       if (layer.state() == v1::LayerRecord::TOP || layer.runs().empty()) continue;
-      const InodeId id(schema::KeyNumber(key.substr(kLayerPrefix.size())));
+      const InodeId id(schema::KeyNumber(key.substr(schema::kLayerPrefix.size())));
       auto viewers = FindViewers(view, id).value_or(std::vector<LayerViewer>());
       const InodeId directory = FindHoldingDirectory(view, viewers);
       std::erase_if(viewers, IsRetainedViewer);
@@ -53,8 +53,8 @@ Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const Pace
     }
     return OkStatus();
   };
-  RETURN_IF_ERROR(
-      scan.ForEachPage<v1::LayerRecord>(kLayerPrefix, std::string(kLayerPrefix), measure));
+  RETURN_IF_ERROR(scan.ForEachPage<v1::LayerRecord>(schema::kLayerPrefix,
+                                                    std::string(schema::kLayerPrefix), measure));
   return held;
 }
 

@@ -179,8 +179,8 @@ Result<TrashTally> CountTrash(const ScanParts& parts, const PacedScan& scan) {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*parts.state.View()));
   TrashCensus census(parts, scan);
   RETURN_IF_ERROR(scan.ForEachPage<v1::QueuedTrash>(
-      TrashQueuePrefix(/*is_large=*/true),
-      TrashQueueKey(/*is_large=*/true, state.books().trash().large().first_due_ms(), 0),
+      schema::TrashQueuePrefix(/*is_large=*/true),
+      schema::TrashQueueKey(/*is_large=*/true, state.books().trash().large().first_due_ms(), 0),
       std::bind_front(&TrashCensus::AddPage, &census)));
   TrashTally tally = census.Take();
   const BootTime now = parts.clock.Now();

@@ -42,17 +42,18 @@ void Schedules::Load() {
     troubles_.clear();
   }
   const auto begin = [&](std::string_view key, const v1::SnapshotSchedule& schedule) {
-    Begin(InodeId(schema::KeyNumber(key.substr(kSchedulePrefix.size()))), schedule);
+    Begin(InodeId(schema::KeyNumber(key.substr(schema::kSchedulePrefix.size()))), schedule);
     return true;
   };
-  const Status loaded =
-      ScanRows<v1::SnapshotSchedule>(*parts_.state.View(), kSchedulePrefix, kSchedulePrefix, begin);
+  const Status loaded = ScanRows<v1::SnapshotSchedule>(
+      *parts_.state.View(), schema::kSchedulePrefix, schema::kSchedulePrefix, begin);
   if (!loaded.ok()) LOG_ERROR("cannot load snapshot schedules error={}", loaded);
 }
 
 void Schedules::NoteChange(InodeId directory) {
   parts_.loop.Post([this, directory] {
-    const auto row = LoadRow<v1::SnapshotSchedule>(*parts_.state.View(), ScheduleKey(directory));
+    const auto row =
+        LoadRow<v1::SnapshotSchedule>(*parts_.state.View(), schema::ScheduleKey(directory));
     numbers_.erase(directory);
     SetTrouble(directory, internal::StatusOf(row));
     if (!row) return;

@@ -7,6 +7,7 @@
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "namespace/names.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 #include "permissions/access.h"
@@ -21,25 +22,25 @@ constexpr size_t kLargestSnapshotsShown = 20;
 // Returns the first directory from `first` on that has snapshots, or 0.
 Result<InodeId> FindNextWithSnapshots(const ReadView& view, uint64_t first) {
   InodeId next;
-  RETURN_IF_ERROR(
-      view.Scan(kSnapshotPrefix, SnapshotPrefix(InodeId(first)), [&](std::string_view key, auto) {
-        next = InodeId(schema::KeyNumber(key.substr(kSnapshotPrefix.size())));
-        return false;
-      }));
+  RETURN_IF_ERROR(view.Scan(schema::kSnapshotPrefix, schema::SnapshotPrefix(InodeId(first)),
+                            [&](std::string_view key, auto) {
+                              next = InodeId(
+                                  schema::KeyNumber(key.substr(schema::kSnapshotPrefix.size())));
+                              return false;
+                            }));
   return next;
 }
 
 std::optional<std::string> FindListablePath(const ReadView& view, InodeId directory,
                                             const v1::ListSnapshotsRequest& request) {
-  for (std::string path; path.size() < kMaxListedPathBytes;) {
-    const Result<v1::InodeRecord> record = LoadDirectory(view, directory);
+  std::string path;
+  for (AncestorWalk at(view, directory); at && path.size() < kMaxListedPathBytes; at.Up()) {
+    const Result<v1::InodeRecord> record = at.LoadDirectory();
     if (!record ||
         !CheckAccess(record->attributes(), request.caller(), kMayRead | kMayExecute).ok())
       break;
-    if (directory.value == request.inode()) return path;
-    if (directory == kRootInode) break;
+    if (at.id().value == request.inode()) return path;
     path.insert(0, record->name() + (path.empty() ? "" : "/"));
-    directory = InodeId(record->parent());
   }
   return std::nullopt;
 }

@@ -9,6 +9,7 @@
 #include "metaserver/leader/snapshots/sync_wait.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/retention.h"
+#include "metaserver/machine/snapshots/snapshot_steps.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -139,8 +140,8 @@ void SnapshotTaker::ProposeTakes(const std::vector<AttemptPtr>& attempts) {
 }
 
 Result<v1::SnapshotRow> SnapshotTaker::LoadTaken(InodeId directory, uint64_t era) const {
-  ASSIGN_OR_RETURN(auto row,
-                   LoadRow<v1::SnapshotRow>(*parts_.state.View(), SnapshotKey(directory, era)));
+  ASSIGN_OR_RETURN(auto row, LoadRow<v1::SnapshotRow>(*parts_.state.View(),
+                                                      schema::SnapshotKey(directory, era)));
   if (row && row->state() != v1::SnapshotRow::REMOVING) return *std::move(row);
   return Fail(ErrorCode::kNotFound, "the snapshot was removed while it was being taken");
 }

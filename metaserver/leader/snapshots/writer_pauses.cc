@@ -7,6 +7,7 @@
 
 #include "common/printable.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/snapshots/snapshot_steps.h"
 
 namespace cairn {
 namespace {

@@ -1,5 +1,4 @@
-// Refuses a freeze that would bind files outside the caller's own tree: those below another mount,
-// and those of other users that have hard links elsewhere (decision 0061).
+// Runs CheckFreezes() on the leader without blocking a request thread (decision 0061).
 #pragma once
 
 #include <functional>
@@ -11,10 +10,6 @@
 #include "metaserver/runtime/replicated_state.h"
 
 namespace cairn {
-
-// Catches a link that was made after FreezeCheck ran, as far as the thread that applies the log can
-// afford to search.
-Status RecheckForeignLinks(const ReadView& view, InodeId top, uint32_t uid);
 
 // Thread-safe.
 class FreezeCheck {

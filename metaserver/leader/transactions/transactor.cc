@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "metaserver/machine/apply/bookkeeper.h"
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
+#include "metaserver/machine/apply/observers.h"
 #include "metaserver/machine/rows/coordination_bug.h"
 #include "metaserver/machine/transactions/request_check.h"
 #include "metaserver/store/cached_view.h"
@@ -44,10 +44,10 @@ Result<v1::Outcome> Transactor::Try(Pending& pending, Footprint& footprint) cons
   const CachedView cached(*view);
   ASSIGN_OR_RETURN(MetadataTransaction txn, MetadataTransaction::Begin(cached));
   *pending.command.mutable_time() = parts_.state.Now();
-  // A step may depend on what the books make of an earlier one, as a job does on its file. That is
+  // A step may depend on how the observers react to an earlier one, as a job does. That is
   // rare, so only a try that follows a refusal pays for them.
-  std::optional<Bookkeeper> books;
-  if (pending.tries > 0) books.emplace(txn, pending.command);
+  std::optional<CommandObservers> observers;
+  if (pending.tries > 0) observers.emplace(txn, pending.command);
   return RunTransaction(pending.command, txn, footprint);
 }
 

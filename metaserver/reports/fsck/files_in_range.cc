@@ -58,7 +58,7 @@ Result<std::map<InodeId, FileChunks>> LoadFiles(const ReadView& view, ChunkRange
   };
   // The layers come first, because their rows rule.
   RETURN_IF_ERROR(ScanNumberedRows<v1::LayerRecord>(
-      view, LayerKey(first), range, limits,
+      view, schema::LayerKey(first), range, limits,
       [&](InodeId number, const v1::LayerRecord& layer) { return add(number, nullptr, &layer); }));
   RETURN_IF_ERROR(ScanNumberedRows<v1::InodeRecord>(
       view, schema::InodeKey(first), range, limits,

@@ -6,8 +6,8 @@
 
 #include "metaserver/leader/retained/layer_holders.h"
 #include "metaserver/machine/layers/file_layers.h"
-#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/scan_rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {
@@ -22,7 +22,7 @@ class LayerCheck {
     RETURN_IF_ERROR(Check(users_from, [this](InodeId, std::string_view key, std::string_view) {
       return IsUserSound(key);
     }));
-    RETURN_IF_ERROR(Check(LayerKey(first_), [this](InodeId number, auto key, auto value) {
+    RETURN_IF_ERROR(Check(schema::LayerKey(first_), [this](InodeId number, auto key, auto value) {
       return IsLayerSound(number, key, value);
     }));
     for (const auto& [layer, count] : users_) broken_.insert(layer);  // These have no row.
@@ -84,7 +84,7 @@ class LayerCheck {
       ASSIGN_OR_RETURN(const auto file, FindHoldingRow(view_, {LayerUser::Kind::kFile, writer}));
       return file && TopLayerOf(writer, file->file()) == number;
     }
-    ASSIGN_OR_RETURN(const bool is_marked, HasRow(LayerMarkKey(number)));
+    ASSIGN_OR_RETURN(const bool is_marked, HasRow(schema::LayerMarkKey(number)));
     if (layer.users() == 0 && !is_marked) return false;
     return IsUserOf(layer.below(), {LayerUser::Kind::kLayer, number});
   }

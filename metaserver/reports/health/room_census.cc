@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "health/item.h"
-#include "metaserver/machine/apply/bookkeeper.h"
 #include "metaserver/machine/quotas/quota_status.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {

@@ -13,8 +13,8 @@
 #include "metaserver/machine/cluster/restore.h"
 #include "namespace/locate.h"
 #include "namespace/pools.h"
-#include "namespace/rows/row_kinds.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/schema.h"
 
 namespace cairn {
 namespace {
@@ -207,7 +207,7 @@ class SearchPage final : public TreeVisitor {
       return status.ok();
     };
     const std::string from = LayerUserKey(last, {LayerUser::Kind::kNone, InodeId()});
-    RETURN_IF_ERROR(view_.Scan(kLayerUserPrefix, from, visit));
+    RETURN_IF_ERROR(view_.Scan(schema::kLayerUserPrefix, from, visit));
     return status;
   }
 

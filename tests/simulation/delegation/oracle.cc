@@ -6,7 +6,7 @@
 
 #include "client/delegation/commands.h"
 #include "metaserver/machine/apply/apply.h"
-#include "metaserver/machine/apply/replies.h"
+#include "metaserver/machine/apply/command_table.h"
 #include "namespace/operations/delegable.h"
 #include "namespace/rows/schema.h"
 #include "tests/metaserver/machine/apply/walk.h"

@@ -488,7 +488,7 @@ class SnapshotRun {
     for (const auto& [path, node] : world_.Expected(kRootInode)) {
       if (seen.insert(node.inode).second) blocks += node.blocks.size();
     }
-    const bool has_clones = !world_.rows.KeysOf(kLayerUserPrefix).empty();
+    const bool has_clones = !world_.rows.KeysOf(schema::kLayerUserPrefix).empty();
     world_.Require(has_clones || world_.disks.CountBlocks() == blocks, "room has not come back");
     while (!AllNames().empty() && world_.violation.empty()) {
       Unlink(world_.OneOf(AllNames()));

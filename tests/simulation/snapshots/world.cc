@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "metaserver/machine/apply/apply.h"
-#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/apply/observers.h"
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/layers/layer_steps.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
@@ -80,10 +80,10 @@ void SnapshotWorld::Change(const std::function<Status(MetadataTransaction&)>& ch
   const v1::Command command;
   MetadataTransaction txn = MetadataTransaction::Begin(rows).value();
   {
-    Bookkeeper bookkeeper(txn, command);
+    CommandObservers observers(txn, command);
     Status status = change(txn);
     txn.EndChange(command.time());
-    if (status.ok()) status = bookkeeper.Finish(command.time());
+    if (status.ok()) status = observers.Finish();
     Require(status.ok(), "rule S7: " + status.message());
   }
   rows.Write(txn.Finish().value());
@@ -226,20 +226,20 @@ void SnapshotWorld::StepRemoval(InodeId directory, uint64_t era) {
 
 bool SnapshotWorld::Reclaim() {
   std::vector<std::string> work;
-  for (const auto prefix : {schema::kOrphanPrefix, schema::kTrimPrefix, kLayerMarkPrefix}) {
+  for (const auto prefix : {schema::kOrphanPrefix, schema::kTrimPrefix, schema::kLayerMarkPrefix}) {
     for (std::string& key : rows.KeysOf(prefix)) work.push_back(std::move(key));
   }
   for (const v1::SnapshotRow& snapshot :
        FindUnsettledSnapshots(rows, 100).value_or(std::vector<v1::SnapshotRow>())) {
     if (snapshot.state() != v1::SnapshotRow::REMOVING) continue;
-    work.push_back(SnapshotKey(InodeId(snapshot.directory()), snapshot.era()));
+    work.push_back(schema::SnapshotKey(InodeId(snapshot.directory()), snapshot.era()));
   }
   if (work.empty()) return false;
   const std::string_view key = OneOf(work);
   const InodeId id(schema::KeyNumber(key.substr(1)));
-  if (key.starts_with(kLayerMarkPrefix)) {
+  if (key.starts_with(schema::kLayerMarkPrefix)) {
     StepLayer(id);
-  } else if (key.starts_with(kSnapshotPrefix)) {
+  } else if (key.starts_with(schema::kSnapshotPrefix)) {
     StepRemoval(id, schema::KeyNumber(key.substr(1 + sizeof(uint64_t))));
   } else {
     Reap(id, key.starts_with(schema::kOrphanPrefix));

@@ -50,7 +50,7 @@ class SnapshotWorld {
 
   // It fills in the time and a new inode id.
   v1::Outcome Apply(v1::Command command);
-  // Runs a change that has no command here, under the bookkeeper.
+  // Runs a change that has no command here, under the observers.
   void Change(const std::function<Status(MetadataTransaction&)>& change);
   v1::Books books() const;
   v1::InodeRecord Inode(InodeId inode) const;

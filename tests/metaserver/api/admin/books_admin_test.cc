@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "metaserver/leader/accounting/accounting_task.h"
-#include "metaserver/machine/apply/bookkeeper.h"
+#include "metaserver/machine/usage/readiness.h"
 #include "tests/metaserver/api/metadata/service_test.h"
 #include "tests/metaserver/machine/apply/served_books.h"
 

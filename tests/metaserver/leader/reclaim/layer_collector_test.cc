@@ -60,7 +60,7 @@ TEST_F(LayerCollectorTest, RuleS7UnusedLayersGoAfterOneEraHasPassed) {
 
 TEST_F(LayerCollectorTest, RuleS7ARowStaysWhileADiskFailsOrItCannotBeRead) {
   MakeLayer(100, 1);
-  state_.PutBytes(LayerKey(InodeId(100)), "\xff");
+  state_.PutBytes(schema::LayerKey(InodeId(100)), "\xff");
   MakeLayer(101, 1);
   disk_status_ = Status(ErrorCode::kUnavailable, "down");
   EXPECT_TRUE(Collect(3s));
@@ -145,8 +145,8 @@ TEST_F(LayerCollectorTest, AnOverwrittenFileEndsWithoutLayers) {
 TEST_F(LayerCollectorTest, ARemovedSnapshotGoesWhenANewEraHasPassedAndTakesItsLayersAlong) {
   v1::SnapshotRow snapshot = MakeSnapshot(1);
   snapshot.set_state(v1::SnapshotRow::REMOVING);
-  state_.Put(SnapshotKey(kRootInode, 1), snapshot);
-  state_.PutBytes(UnsettledSnapshotKey(kRootInode, 1), "");
+  state_.Put(schema::SnapshotKey(kRootInode, 1), snapshot);
+  state_.PutBytes(schema::UnsettledSnapshotKey(kRootInode, 1), "");
   v1::StateRecord state = state_.State();
   state.mutable_books()->set_snapshot_count(1);
   state_.Put(schema::StateKey(), state);
@@ -155,11 +155,11 @@ TEST_F(LayerCollectorTest, ARemovedSnapshotGoesWhenANewEraHasPassedAndTakesItsLa
   eras_pass_ = false;
   EXPECT_TRUE(Collect(10s));
   EXPECT_EQ(Era(), 11U);
-  EXPECT_TRUE(state_.Has(SnapshotKey(kRootInode, 1)));
+  EXPECT_TRUE(state_.Has(schema::SnapshotKey(kRootInode, 1)));
   eras_pass_ = true;
   passed_era_ = 11;
   EXPECT_FALSE(Collect(10s));
-  EXPECT_FALSE(state_.Has(SnapshotKey(kRootInode, 1)) || HasLayer(100));
+  EXPECT_FALSE(state_.Has(schema::SnapshotKey(kRootInode, 1)) || HasLayer(100));
 }
 
 TEST(FreezeQueueTest, AFileWaitsLongerEachTimeAndABusyOneForAnHour) {

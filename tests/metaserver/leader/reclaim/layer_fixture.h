@@ -34,12 +34,12 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
     return layout;
   }
   v1::LayerRecord Layer(uint64_t id) { return LoadLayer(*state_.View(), InodeId(id)).value(); }
-  bool HasLayer(uint64_t id) { return state_.Has(LayerKey(InodeId(id))); }
+  bool HasLayer(uint64_t id) { return state_.Has(schema::LayerKey(InodeId(id))); }
   template <typename Change>
   void ChangeLayer(uint64_t id, const Change& change) {
     v1::LayerRecord layer = Layer(id);
     change(layer);
-    state_.Put(LayerKey(InodeId(id)), layer);
+    state_.Put(schema::LayerKey(InodeId(id)), layer);
   }
   void AddUser(uint64_t layer, const LayerUser& user) {
     if (layer == 0) return;
@@ -54,8 +54,8 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
     layer.add_runs()->set_count(chunks);
     *layer.mutable_required() = layer.runs();
     layer.set_below(below);
-    state_.Put(LayerKey(InodeId(id)), layer);
-    state_.PutBytes(LayerMarkKey(InodeId(id)), "");
+    state_.Put(schema::LayerKey(InodeId(id)), layer);
+    state_.PutBytes(schema::LayerMarkKey(InodeId(id)), "");
     AddUser(below, {Kind::kLayer, InodeId(id)});
   }
   static v1::InodeRecord FileOver(uint64_t inode, uint32_t chunks, uint64_t base) {
@@ -80,7 +80,7 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
     v1::LayerRecord layer;
     layer.set_state(v1::LayerRecord::TOP);
     layer.set_inode(inode);
-    state_.Put(LayerKey(InodeId(top)), layer);
+    state_.Put(schema::LayerKey(InodeId(top)), layer);
   }
   // A snapshot of the root.
   v1::SnapshotRow MakeSnapshot(uint64_t era) {
@@ -88,7 +88,7 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
     snapshot.set_directory(kRootInode.value);
     snapshot.set_era(era);
     snapshot.set_state(v1::SnapshotRow::READY);
-    state_.Put(SnapshotKey(kRootInode, era), snapshot);
+    state_.Put(schema::SnapshotKey(kRootInode, era), snapshot);
     return snapshot;
   }
   // The snapshots of the root from `first_era` to `last_era` hold the file.
@@ -101,7 +101,7 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
     cover.set_end_era(last_era + 1);
     const std::string key = SavedRowKey(schema::InodeKey(InodeId(inode)), last_era + 1);
     state_.Put(key, row);
-    state_.PutBytes(SavedRowListPrefix(kRootInode, last_era) + key, "");
+    state_.PutBytes(schema::SavedRowListPrefix(kRootInode, last_era) + key, "");
     AddUser(base, {Kind::kSnapshot, InodeId(inode), last_era + 1});
   }
 

@@ -1,7 +1,7 @@
 // What becomes of timers, jobs, tags and tokens when a backup is restored.
 #include "metaserver/leader/transactions/coordination.h"
 
-#include "namespace/rows/row_kinds.h"
+#include "namespace/rows/schema.h"
 #include "tests/metaserver/machine/transactions/transaction_test.h"
 
 namespace cairn::testing {

@@ -77,9 +77,9 @@ TEST_F(LayerCheckTest, AFoldGivesNoFalseAlarm) {
 
 TEST_F(LayerCheckTest, RowsThatDoNotNameEachOtherAreFound) {
   EXPECT_THAT(Broken(), IsEmpty());
-  state_.Erase(LayerKey(InodeId(102)));
+  state_.Erase(schema::LayerKey(InodeId(102)));
   EXPECT_THAT(Broken(), ElementsAre(InodeId(100)));
-  state_.Erase(LayerKey(InodeId(101)));
+  state_.Erase(schema::LayerKey(InodeId(101)));
   EXPECT_THAT(Broken(), ElementsAre(InodeId(100), InodeId(101)));
 }
 
