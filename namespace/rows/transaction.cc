@@ -48,6 +48,8 @@ Result<MetadataTransaction> MetadataTransaction::Begin(const ReadView& base) {
 }
 
 Result<std::optional<std::string>> MetadataTransaction::Get(std::string_view key) const {
+  // The stored row is as old as the batch, and members batch entries differently (rule M7).
+  if (key == schema::kStatePrefix) return std::optional(marked_state_.SerializeAsString());
   auto value = rows_.Get(key);
   if (!value) store_status_ = value.error();
   return value;

@@ -31,6 +31,15 @@ class BrokenView final : public ReadView {
   }
 };
 
+TEST(TransactionTest, RuleM7TheStateRowShowsEarlierCommandsOfTheBatch) {
+  const auto view = MakeMemoryStore()->View();
+  auto txn = MetadataTransaction::Begin(*view);
+  txn->mutable_state().set_inode_count(1);
+  txn->Mark();
+  txn->mutable_state().set_inode_count(2);
+  EXPECT_EQ(LoadState(*txn)->inode_count(), 1u);
+}
+
 TEST(TransactionTest, CountersFollowTheInodes) {
   auto store = MakeMemoryStore();
   const auto view = store->View();
