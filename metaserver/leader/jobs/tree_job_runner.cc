@@ -12,6 +12,7 @@
 #include "metaserver/leader/snapshots/snapshot_taker.h"
 #include "metaserver/machine/jobs/job_target.h"
 #include "metaserver/machine/jobs/tree_job_steps.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "namespace/snapshot_ids.h"
 
@@ -149,7 +150,8 @@ Duration TreeJobRunner::BeginStep(const ReadView& view, const v1::TreeJobRecord&
   const bool fails = !fatal.ok() && !IsDecided(job);
   const bool takes =
       job.state() == Job::WAITING && (!snapshot || snapshot->state() != v1::SnapshotRow::READY);
-  const bool removes = IsDecided(job) && snapshot.has_value();
+  const bool removes = IsDecided(job) && snapshot.has_value() &&
+                       !(MetaBugIs(MetaBug::kJobKeepsSnapshot) && job.code() != 0);
   const bool has_turn = !fails && !takes && !removes && job.state() != Job::BUILT;
   v1::Command step =
       TreeJobStep(IsDecided(job) ? v1::TreeJobCommand::CLEAN : v1::TreeJobCommand::BUILD, job.id());

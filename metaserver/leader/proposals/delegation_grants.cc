@@ -11,7 +11,7 @@
 
 #include "metaserver/machine/apply/required_version.h"
 #include "metaserver/machine/frozen/frozen_trees.h"
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/delegation_bug.h"
 #include "namespace/limits.h"
 #include "namespace/mount_rules.h"
@@ -311,8 +311,7 @@ bool DelegationGrants::MayHaveDirectory(const ReadView& view, const Principal& p
   // A delegate would not find `.snapshots`.
   return record && record->attributes().snapshots() == 0 &&
          principal.May(record->attributes(), kMayRead | kMayWrite | kMayExecute) &&
-         (CheckNotFrozen(view, *record).ok() ||
-          CoordinationBugIs(CoordinationBug::kFrozenIsDelegated)) &&
+         (CheckNotFrozen(view, *record).ok() || MetaBugIs(MetaBug::kFrozenIsDelegated)) &&
          authorizer_.Reaches(view, principal, *record).value_or(false);
 }
 

@@ -8,6 +8,7 @@
 #include "common/logging.h"
 #include "metaserver/leader/disks/fence_watch.h"
 #include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/runtime/outcome.h"
 #include "namespace/rows/schema.h"
@@ -290,7 +291,8 @@ void LayerCollector::AddRemoval(const LayerPlan& plan, uint64_t first, Round& ro
   ReapItem& item = round.removals.emplace_back();
   round.removal_steps.push_back(plan.step);
   item.inode = InodeId(plan.step.id());
-  item.whole = plan.step.kind() != v1::LayerCommand::END_FOLD;
+  item.whole =
+      plan.step.kind() != v1::LayerCommand::END_FOLD || MetaBugIs(MetaBug::kMergeRemovesCutChunks);
   item.layout = plan.layer.layout();
   for (const v1::ChunkRun& run : plan.layer.runs()) {
     for (uint64_t index = std::max<uint64_t>(first, run.first()); index < EndOfRun(run); ++index) {
@@ -314,7 +316,7 @@ Status LayerCollector::RemoveChunks(Round& round) {
       RemoveOnAllMembers(parts_.disks, *round.map, round.passed_fences, round.removals));
   for (size_t i = 0; i < statuses.size(); ++i) {
     const ReapItem& item = round.removals[i];
-    if (!statuses[i].ok()) {
+    if (!statuses[i].ok() && !MetaBugIs(MetaBug::kCollectorIgnoresFailure)) {
       PutOff(item.inode, kCollectorRetry, statuses[i]);
       continue;
     }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/logging.h"
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/timers.h"
 #include "metaserver/machine/transactions/request_check.h"
 #include "namespace/rows/scan_rows.h"
@@ -107,8 +107,8 @@ Duration Expirer::CollectDue(const ReadView& view, v1::TimerKind kind, uint64_t 
                              Batches& batches) {
   uint64_t& earliest = earliest_.at(static_cast<size_t>(kind));
   if (earliest > now_ms) return TimeUntil(earliest, now_ms);
-  const bool has_grace = CanBeRenewed(kind) && clock_.Now() < grace_ends_ &&
-                         !CoordinationBugIs(CoordinationBug::kExpiresInOutage);
+  const bool has_grace =
+      CanBeRenewed(kind) && clock_.Now() < grace_ends_ && !MetaBugIs(MetaBug::kExpiresInOutage);
   uint64_t first = kNoTimer;
   Duration pause = kNothingDue;
   size_t seen = 0;
@@ -147,7 +147,7 @@ Duration Expirer::CollectThaws(const ReadView& view, Batches& batches) {
     thaws.emplace(key, since);
     const auto freeze = LoadRow<v1::FreezeRecord>(view, schema::FreezeKey(InodeOfTimer(key)));
     Duration wait = kThawMargin;
-    if (freeze && *freeze && !CoordinationBugIs(CoordinationBug::kThawsEarly)) {
+    if (freeze && *freeze && !MetaBugIs(MetaBug::kThawsEarly)) {
       wait += std::chrono::seconds((*freeze)->notice_seconds());
     }
     const bool is_due = freeze && now - since >= wait;

@@ -1,6 +1,6 @@
 #include "metaserver/leader/transactions/freshness.h"
 
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -61,7 +61,7 @@ std::optional<BootTime> Freshness::Refresh(Duration pause) {
   absl::MutexLock lock(&mu_);
   for (; !ahead_.empty(); ahead_.pop_front()) {
     const bool is_reached =
-        ahead_.front().index <= applied || CoordinationBugIs(CoordinationBug::kAgeFromLeadersWord);
+        ahead_.front().index <= applied || MetaBugIs(MetaBug::kAgeFromLeadersWord);
     if (!is_reached) break;
     confirmed_ = ahead_.front().asked;
   }
@@ -71,7 +71,7 @@ std::optional<BootTime> Freshness::Refresh(Duration pause) {
 BootTime Freshness::QuietSince(uint64_t index) {
   absl::MutexLock lock(&mu_);
   if (index > newest_index_) {
-    if (newest_index_ == 0 || !CoordinationBugIs(CoordinationBug::kAlwaysQuiet)) {
+    if (newest_index_ == 0 || !MetaBugIs(MetaBug::kAlwaysQuiet)) {
       newest_seen_ = clock_.Now();
     }
     newest_index_ = index;

@@ -7,7 +7,7 @@
 
 #include "metaserver/machine/apply/command_table.h"
 #include "metaserver/machine/apply/observers.h"
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/transactions/request_check.h"
 #include "metaserver/store/cached_view.h"
 
@@ -66,7 +66,7 @@ void Transactor::Read(const PendingPtr& pending) {
     for (const InodeId inode : unsettled) {
       pending->settled.insert(inode);
       if (!parts_.leases.AnotherWrites(SessionId(), inode) ||
-          CoordinationBugIs(CoordinationBug::kTagIgnoresWriter)) {
+          MetaBugIs(MetaBug::kTagIgnoresWriter)) {
         continue;
       }
       return parts_.leases.AskWriter(SessionId(), inode, /*settle=*/true,

@@ -6,6 +6,7 @@
 
 #include "common/disk_room.h"
 #include "metaserver/machine/layers/layer_steps.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/trash_rows.h"
 #include "metaserver/machine/trash/trash_steps.h"
 #include "metaserver/runtime/outcome.h"
@@ -248,6 +249,8 @@ void TrashPurger::Propose(v1::TrashCommand::Purge purge) {
     const v1::TrashSums& purged = outcome->purged();
     v1::TrashCommand::Purge next;
     next.set_entries(last.entries() - std::min(last.entries(), purged.entries()));
+    if (MetaBugIs(MetaBug::kPurgeCountUnderflows))
+      next.set_entries(last.entries() - purged.entries());
     next.set_disk_bytes(last.disk_bytes() - std::min(last.disk_bytes(), purged.disk_bytes()));
     if (is_fair_) parts_.shares->Take(next.disk_bytes(), 0, parts_.clock.Now(), next);
     if (is_fair_ && next.victims().empty()) next.clear_disk_bytes();

@@ -5,7 +5,7 @@
 #include "metaserver/machine/locks/locked_file.h"
 #include "metaserver/machine/quotas/quota_keeper.h"
 #include "metaserver/machine/rows/add_event.h"
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/rows/scan_rows.h"
@@ -52,8 +52,7 @@ Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn
     const Result<bool> cut = CutForTheGone(*inode, txn);
     if (!cut && cut.error().code() != ErrorCode::kBusy) return cut.error();
     // It may have overwritten bytes, so the file gets another tag (rule T2).
-    const bool has_tags =
-        txn.state().has_books() && !CoordinationBugIs(CoordinationBug::kAbandonedKeepsTag);
+    const bool has_tags = txn.state().has_books() && !MetaBugIs(MetaBug::kAbandonedKeepsTag);
     if (cut.value_or(false) || has_tags) txn.StoreInode(*inode);
     txn.NoteEvent(v1::CHANGE_ABANDONED, *inode);
   }

@@ -17,6 +17,7 @@
 #include "metaserver/machine/jobs/surviving_links.h"
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/queues/jobs.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/parents.h"
@@ -110,7 +111,7 @@ class TreeGrowth {
     if (!IsDirectory(entry.inode) && entry.inode.attributes().links() > 1) {
       link_key = schema::LinkedCopyKey(job_.id(), InodeId(entry.inode.attributes().inode()));
       ASSIGN_OR_RETURN(const auto known, txn_.Get(link_key));
-      if (known && known->size() == sizeof(uint64_t)) {
+      if (known && known->size() == sizeof(uint64_t) && !MetaBugIs(MetaBug::kJobSplitsHardLinks)) {
         return AddName(directory, entry.name, InodeId(schema::KeyNumber(*known)));
       }
     }

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "common/cluster_version.h"
-#include "metaserver/machine/rows/snapshot_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/operations/sparse_chunks.h"
 #include "namespace/runs.h"
@@ -98,7 +98,7 @@ void ApplyNewCutsToBase(const v1::InodeRecord& stored, v1::InodeRecord& next) {
   v1::FileLayers& layers = *file.mutable_layers();
   for (const v1::Cut& cut : file.cuts()) {
     if (cut.generation() <= stored.file().generation()) continue;
-    if (!SnapshotBugIs(SnapshotBug::kCutSparesBase)) LimitBase(cut.length(), layers);
+    if (!MetaBugIs(MetaBug::kCutSparesBase)) LimitBase(cut.length(), layers);
   }
   if (next.is_released() || (layers.has_base_length() && layers.base_length() == 0)) {
     layers.clear_base();
@@ -235,7 +235,7 @@ Result<v1::InodeRecord> KeepBytes(const v1::InodeRecord& stored, v1::InodeRecord
   } else if (top != InodeId()) {
     RETURN_IF_ERROR(WriteFrozenLayer(stored, next, user.kind != LayerUser::Kind::kTrash, txn));
     layers = OnlyBase(top);
-    if (next != nullptr && !SnapshotBugIs(SnapshotBug::kSavedFileKeepsTop)) {
+    if (next != nullptr && !MetaBugIs(MetaBug::kSavedFileKeepsTop)) {
       *next->mutable_file()->mutable_layers() = layers;
     }
   }
@@ -276,8 +276,7 @@ Status FollowLayers(const v1::InodeRecord* stored, v1::InodeRecord* next,
   const InodeId before(stored == nullptr ? 0 : stored->file().layers().base());
   const InodeId after(next == nullptr ? 0 : next->file().layers().base());
   if (before == after) return OkStatus();
-  if (SnapshotBugIs(SnapshotBug::kCloneIsNoUser) && next != nullptr &&
-      next->forgotten_generation() > 0)
+  if (MetaBugIs(MetaBug::kCloneIsNoUser) && next != nullptr && next->forgotten_generation() > 0)
     return OkStatus();
   const LayerUser user{LayerUser::Kind::kFile, NumberOfFile(next == nullptr ? *stored : *next)};
   RETURN_IF_ERROR(AddLayerUser(after, user, txn));

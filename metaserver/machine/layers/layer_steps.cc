@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "metaserver/machine/layers/file_layers.h"
-#include "metaserver/machine/rows/snapshot_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/runs.h"
 
 namespace cairn {
@@ -25,7 +25,7 @@ struct SoleUser {
 // It is empty if a snapshot or the trash uses the layer, or more than one.
 Result<SoleUser> FindSoleUser(const ReadView& view, InodeId id, const v1::LayerRecord& layer) {
   SoleUser sole;
-  if (layer.users() != 1 && !SnapshotBugIs(SnapshotBug::kFoldsSharedLayer)) return sole;
+  if (layer.users() != 1 && !MetaBugIs(MetaBug::kFoldsSharedLayer)) return sole;
   ASSIGN_OR_RETURN(const std::vector<LayerUser> users, FindLayerUsers(view, id, 1));
   if (users.empty()) return sole;
   sole.user = users.front();
@@ -113,7 +113,7 @@ Status EraseLayer(InodeId id, const v1::LayerRecord& layer, MetadataTransaction&
 // generation than the layer, unless a restore has raised that.
 void TurnLimitIntoCut(uint64_t length, uint64_t generation, v1::LayerRecord& layer) {
   layer.set_generation(std::max(generation, layer.generation() + 1));
-  if (SnapshotBugIs(SnapshotBug::kFoldIgnoresLimit)) return;
+  if (MetaBugIs(MetaBug::kFoldIgnoresLimit)) return;
   v1::Cut& cut = *layer.add_cuts();
   cut.set_generation(layer.generation());
   cut.set_length(length);

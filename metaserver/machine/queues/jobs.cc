@@ -9,8 +9,8 @@
 #include "common/cluster_version.h"
 #include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/locks/locked_file.h"
-#include "metaserver/machine/rows/coordination_bug.h"
 #include "metaserver/machine/rows/name_rows.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/timers.h"
 #include "namespace/names.h"
 
@@ -252,7 +252,7 @@ void OfferJob(InodeId inode, v1::JobRecord job, const v1::Time& now, MetadataTra
   job.set_writer(PublisherOf(job));
   for (int i = writers.sessions_size() - 1; i >= 0; --i) {
     if (writers.sessions(i) == job.writer()) continue;
-    if (CoordinationBugIs(CoordinationBug::kHalfWrittenIsReady)) break;
+    if (MetaBugIs(MetaBug::kHalfWrittenIsReady)) break;
     job.set_writer(writers.sessions(i));
     return AwaitWriter(inode, std::move(job), now, txn);
   }

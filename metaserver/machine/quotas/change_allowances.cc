@@ -8,6 +8,7 @@
 
 #include "metaserver/machine/quotas/quota_keeper.h"
 #include "metaserver/machine/quotas/standing.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -79,6 +80,7 @@ Status ChangeAllowance(SessionId session, const v1::Allowance& asked, const v1::
     ASSIGN_OR_RETURN(std::optional<Standing> standing, LoadStanding(txn, quota));
     if (standing) {
       standing->held = standing->held + (granted - released) - held_before;
+      if (MetaBugIs(MetaBug::kQuotaIgnoresAllowances)) standing->held = granted - released;
       ASSIGN_OR_RETURN(const Room grant, Grant(*standing, need, command));
       granted += grant;
     }

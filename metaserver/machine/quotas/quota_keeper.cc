@@ -8,6 +8,7 @@
 
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/quotas/standing.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 
 namespace cairn {
 namespace {
@@ -15,6 +16,7 @@ namespace {
 // A restore in place checks its result. A hidden directory has a quota only if it comes from the
 // trash, and may have exceeded it before.
 bool IsLeftToJob(const v1::TreeJobCommand& step, QuotaId quota) {
+  if (MetaBugIs(MetaBug::kPublishIgnoresQuota) && step.id() != 0) return true;
   return step.is_in_place() ||
          (step.kind() == v1::TreeJobCommand::BUILD && quota.kind() == QuotaId::Kind::kDirectory);
 }

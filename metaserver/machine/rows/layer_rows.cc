@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "metaserver/machine/rows/snapshot_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {
@@ -63,7 +63,7 @@ void MarkLayer(InodeId layer, MetadataTransaction& txn) {
 }
 
 void AwaitTokens(v1::LayerRecord& record, const MetadataTransaction& txn) {
-  if (SnapshotBugIs(SnapshotBug::kStepsIgnoreTokens)) return;
+  if (MetaBugIs(MetaBug::kStepsIgnoreTokens)) return;
   record.set_after_era(txn.state().books().era() + 1);
 }
 
@@ -91,7 +91,7 @@ Status RemoveLayerUser(InodeId layer, const LayerUser& user, MetadataTransaction
   record->set_users(record->users() - 1);
   if (user.kind != LayerUser::Kind::kTrash) AwaitTokens(*record, txn);
   StoreLayer(layer, *record, txn);
-  if (record->users() <= 1 || SnapshotBugIs(SnapshotBug::kFoldsSharedLayer)) MarkLayer(layer, txn);
+  if (record->users() <= 1 || MetaBugIs(MetaBug::kFoldsSharedLayer)) MarkLayer(layer, txn);
   return OkStatus();
 }
 

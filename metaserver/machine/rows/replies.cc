@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 
 namespace cairn {
 
@@ -99,7 +99,7 @@ void StoreReply(const v1::RequestId& id, const v1::Outcome& outcome, MetadataTra
   reply.set_waits(outcome.waits());
   reply.set_fencing_term(outcome.fencing_term());
   reply.set_fencing_index(outcome.fencing_index());
-  if (outcome.has_transacted() && !CoordinationBugIs(CoordinationBug::kRetryForgetsAnswer)) {
+  if (outcome.has_transacted() && !MetaBugIs(MetaBug::kRetryForgetsAnswer)) {
     *reply.mutable_transacted() = outcome.transacted();
   }
   txn.Put(schema::ReplyKey(SessionId(id.session()), id.sequence()), reply);

@@ -8,7 +8,7 @@
 #include "common/cluster_version.h"
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/name_rows.h"
-#include "metaserver/machine/rows/snapshot_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/kept_settings.h"
 #include "metaserver/machine/transactions/lives.h"
@@ -32,7 +32,7 @@ Status AddFormerXattrs(const ReadView& view, InodeId inode, const RowObserver::F
     return true;
   }));
   for (const auto& [key, value] : former) {
-    if (key.starts_with(prefix) && !SnapshotBugIs(SnapshotBug::kSavesNewXattrs)) rows[key] = value;
+    if (key.starts_with(prefix) && !MetaBugIs(MetaBug::kSavesNewXattrs)) rows[key] = value;
   }
   for (const auto& [key, value] : rows) {
     if (value) RETURN_IF_ERROR(ParseRow(key, *value, *row.add_xattrs()));
@@ -106,7 +106,7 @@ Result<RowHistory::Holders> RowHistory::HoldersOfInode(const v1::InodeRecord& in
   std::vector<InodeId> directories{InodeId(inode.attributes().inode())};
   if (!IsDirectory(inode)) {
     ASSIGN_OR_RETURN(directories, FindAllParents(txn_, inode));
-    if (SnapshotBugIs(SnapshotBug::kClimbsOneName)) directories.resize(1);
+    if (MetaBugIs(MetaBug::kClimbsOneName)) directories.resize(1);
   }
   Holders all;
   for (const InodeId directory : directories) {
@@ -152,7 +152,7 @@ Status RowHistory::NoteMove(const v1::InodeRecord& stored, v1::InodeRecord& next
   directories_.clear();
   next.set_moved_era(era());
   next.clear_former_covers();
-  if (SnapshotBugIs(SnapshotBug::kForgetsMovedDirectory)) return OkStatus();
+  if (MetaBugIs(MetaBug::kForgetsMovedDirectory)) return OkStatus();
   for (const Holder& holder : Since(std::move(holders), 0)) {
     *next.add_former_covers() = holder.cover;
   }

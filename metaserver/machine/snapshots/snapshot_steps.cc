@@ -8,7 +8,7 @@
 #include "common/cluster_version.h"
 #include "common/printable.h"
 #include "metaserver/machine/layers/file_layers.h"
-#include "metaserver/machine/rows/snapshot_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/usage/readiness.h"
 #include "namespace/snapshot_ids.h"
@@ -60,7 +60,7 @@ Result<bool> CheckSnapshotIsNew(const SnapshotStep& step, const MetadataTransact
 }
 
 Status CheckTreeIsRecalled(const v1::Command& command, InodeId top, const ReadView& view) {
-  if (SnapshotBugIs(SnapshotBug::kTakenWhileWritten)) return OkStatus();
+  if (MetaBugIs(MetaBug::kTakenWhileWritten)) return OkStatus();
   std::vector<uint64_t> recalled(command.recalled().begin(), command.recalled().end());
   std::ranges::sort(recalled);
   ASSIGN_OR_RETURN(const std::vector<InodeId> busy, FindBusyInodes(view, top));
@@ -142,7 +142,7 @@ Status HandOverSavedRow(const v1::SnapshotRow& removed, const std::string& key,
   });
   if (cover == covers.end()) return OkStatus();
   ASSIGN_OR_RETURN(const std::optional<uint64_t> older, FindNewestSnapshot(txn, *cover));
-  if (older && !SnapshotBugIs(SnapshotBug::kCollectsForOlder)) {
+  if (older && !MetaBugIs(MetaBug::kCollectsForOlder)) {
     txn.PutBytes(schema::SavedRowListPrefix(InodeId(removed.directory()), *older) + key, "");
     return OkStatus();
   }

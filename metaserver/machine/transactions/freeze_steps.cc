@@ -8,7 +8,7 @@
 #include "common/printable.h"
 #include "common/units.h"
 #include "metaserver/machine/frozen/frozen_trees.h"
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/timers.h"
 #include "metaserver/machine/transactions/freeze_scope.h"
 #include "metaserver/machine/transactions/steps.h"
@@ -81,7 +81,7 @@ Status CheckTreeIsAtRest(TransactionRun& run, InodeId top) {
     RETURN_IF_ERROR(HoldIfInTree(run, top, inode, fenced));
   }
   if (!delegated.empty()) return {ErrorCode::kBusy, "a mount keeps changing the tree"};
-  if (written.empty() || CoordinationBugIs(CoordinationBug::kFreezesWriters)) return OkStatus();
+  if (written.empty() || MetaBugIs(MetaBug::kFreezesWriters)) return OkStatus();
   return Status::Error(ErrorCode::kTextBusy, "the file {} in the tree is being written{}",
                        Printable(written.front().name()),
                        written.size() > 1 ? " (among others)" : "");

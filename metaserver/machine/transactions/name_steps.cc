@@ -9,7 +9,7 @@
 #include "metaserver/machine/frozen/frozen_trees.h"
 #include "metaserver/machine/locks/locked_file.h"
 #include "metaserver/machine/queues/jobs.h"
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/timers.h"
 #include "metaserver/machine/transactions/lives.h"
 #include "metaserver/machine/transactions/request_check.h"
@@ -266,8 +266,7 @@ Status ExpireFile(TransactionRun& run, const v1::Step& step, v1::StepResult&) {
   const InodeId inode(step.inode());
   EraseTimer(step.timer(), step.due_ms(), inode, txn);
   const std::optional<v1::LifeRecord> life = FindLife(txn, inode);
-  if (!life || (life->due_ms() != step.due_ms() &&
-                !CoordinationBugIs(CoordinationBug::kExpiresAfterRenewal))) {
+  if (!life || (life->due_ms() != step.due_ms() && !MetaBugIs(MetaBug::kExpiresAfterRenewal))) {
     return OkStatus();
   }
   EraseLife(inode, txn);

@@ -12,7 +12,7 @@
 #include "metaserver/machine/queues/job_access.h"
 #include "metaserver/machine/queues/jobs.h"
 #include "metaserver/machine/queues/queue_status.h"
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/timers.h"
 #include "metaserver/machine/transactions/steps.h"
 #include "namespace/operations/new_entry.h"
@@ -164,8 +164,7 @@ Status RunTake(TransactionRun& run, const v1::Step& step, v1::StepResult& result
 
   ASSIGN_OR_RETURN(const v1::InodeRecord file, LoadInode(txn, inode));
   ASSIGN_OR_RETURN(const v1::LockEntry lock, run.Lock(inode));
-  const bool counts =
-      job->attempts() == 0 || !CoordinationBugIs(CoordinationBug::kAttemptNotCounted);
+  const bool counts = job->attempts() == 0 || !MetaBugIs(MetaBug::kAttemptNotCounted);
   job->set_state(v1::JobRecord::TAKEN);
   job->set_attempts(job->attempts() + (counts ? 1 : 0));
   job->set_lock_index(lock.fencing_index());

@@ -5,7 +5,7 @@
 #include "common/hash.h"
 #include "metaserver/machine/locks/locked_file.h"
 #include "metaserver/machine/queues/jobs.h"
-#include "metaserver/machine/rows/coordination_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/transactions/request_check.h"
 #include "metaserver/machine/transactions/steps.h"
 #include "metaserver/machine/transactions/transaction_run.h"
@@ -58,8 +58,7 @@ Result<bool> IsLockHeld(const MetadataTransaction& txn, InodeId inode, uint64_t 
   if (job && IsRewritten(*job)) return false;
   ASSIGN_OR_RETURN(LockedFile locks, LockedFile::Load(inode, txn));
   for (const v1::LockEntry& lock : locks.record().held()) {
-    const bool is_meant =
-        TokenOf(lock, txn.state()) == token || CoordinationBugIs(CoordinationBug::kAnyTokenHolds);
+    const bool is_meant = TokenOf(lock, txn.state()) == token || MetaBugIs(MetaBug::kAnyTokenHolds);
     if (!is_meant) continue;
     ASSIGN_OR_RETURN(const auto session, txn.Get(schema::SessionKey(SessionId(lock.session()))));
     if (session) return true;
@@ -147,7 +146,7 @@ Result<v1::Outcome> Transact(const v1::Command& command, MetadataTransaction& tx
   Result<v1::Outcome> outcome = RunTransaction(command, txn, footprint);
   const bool changes = outcome && outcome->transacted().has_succeeded();
   if (IsPrepared(footprint, command.transact(), changes) ||
-      CoordinationBugIs(CoordinationBug::kTouchesUnrecalled)) {
+      MetaBugIs(MetaBug::kTouchesUnrecalled)) {
     return outcome;
   }
   return Fail(ErrorCode::kBusy, "the files of the transaction keep changing");

@@ -93,6 +93,24 @@ void ModelDisks::Fold(InodeId id, const v1::LayerRecord& lower, InodeId upper_id
   for (const auto& [offset, value] : blocks) target.blocks[offset] = value;
 }
 
+uint32_t ModelDisks::Prune(const v1::FoldChunksRequest::Fold& prune, bool only_count) {
+  const uint32_t index = prune.chunk().index();
+  const auto chunk = chunks_.find({InodeId(prune.chunk().inode()), index});
+  if (chunk == chunks_.end()) return 0;
+  Blocks shown;
+  for (const v1::FoldChunksRequest::Viewer& viewer : prune.viewers()) {
+    Blocks above;
+    for (const v1::BaseLayer& layer : viewer.layers()) AddLayer(layer, index, above);
+    for (const auto& [offset, value] : chunk->second.blocks) {
+      const bool is_cut = viewer.has_length() && offset >= viewer.length();
+      if (!is_cut && !above.contains(offset)) shown[offset] = value;
+    }
+  }
+  const auto hidden = static_cast<uint32_t>(chunk->second.blocks.size() - shown.size());
+  if (!only_count) chunk->second.blocks = shown;
+  return hidden;
+}
+
 size_t ModelDisks::CountBlocks() const {
   size_t count = 0;
   for (const auto& [id, chunk] : chunks_) count += chunk.blocks.size();

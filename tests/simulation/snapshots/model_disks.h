@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 
+#include "cairn/v1/chunk.pb.h"
 #include "cairn/v1/snapshot_records.pb.h"
 #include "common/ids.h"
 #include "namespace/runs.h"
@@ -31,6 +32,8 @@ class ModelDisks {
   // Copies one chunk.
   void Fold(InodeId id, const v1::LayerRecord& lower, InodeId upper_id,
             const v1::LayerRecord& upper, uint32_t index);
+  // Frees the blocks of one chunk that no viewer shows, and returns their number.
+  uint32_t Prune(const v1::FoldChunksRequest::Fold& prune, bool only_count);
 
   size_t CountBlocks() const;
   size_t CountChunks() const { return chunks_.size(); }

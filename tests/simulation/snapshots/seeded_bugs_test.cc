@@ -6,15 +6,15 @@
 #ifndef CAIRN_SEEDED_BUGS  // The linter reads this file without the build's flags.
 #define CAIRN_SEEDED_BUGS
 #endif
-#include "metaserver/machine/rows/snapshot_bug.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "tests/simulation/snapshots/scenario.h"
 
 namespace cairn::testing {
 namespace {
 
 // Returns the first violation.
-std::string SearchWith(SnapshotBug bug, uint64_t seeds) {
-  active_snapshot_bug = bug;
+std::string SearchWith(MetaBug bug, uint64_t seeds) {
+  active_meta_bug = bug;
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     std::string violation = SimulateSnapshots(seed).violation;
     if (violation.empty()) continue;
@@ -26,8 +26,8 @@ std::string SearchWith(SnapshotBug bug, uint64_t seeds) {
 }
 
 TEST(SnapshotBugTest, EachIsFound) {
-  for (int bug = 1; bug <= static_cast<int>(SnapshotBug::kLast); ++bug) {
-    EXPECT_NE(SearchWith(static_cast<SnapshotBug>(bug), 50), "") << "bug " << bug;
+  for (int bug = 1; bug <= static_cast<int>(MetaBug::kLastOfSnapshots); ++bug) {
+    EXPECT_NE(SearchWith(static_cast<MetaBug>(bug), 50), "") << "bug " << bug;
   }
 }
 

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "metaserver/machine/transactions/lives.h"
-#include "tests/simulation/coordination/world.h"
+#include "tests/simulation/metaserver/workloads/workload.h"
 
 namespace cairn::testing {
 namespace {
@@ -29,21 +29,24 @@ struct Renewer {
   }
 
   void Check() {
-    const auto life = FindLife(*world.group().View(), InodeId(world.InodeAt(path)));
+    const uint64_t inode_before = std::exchange(inode, world.InodeAt(path));
+    const auto life = FindLife(*world.View(), InodeId(inode));
     world.Expect(life || world.Now() >= promised, "rule T4: a file has gone before its time");
     const uint64_t due_before = std::exchange(due_ms, life ? life->due_ms() : 0);
     if (due_before != 0 && !life) {
       world.Count("expiries");
-      world.Expect(term == world.group().term() || world.Now() - deposed >= timing::kSessionLife,
+      world.Expect(world.removal_terms.at(inode_before) <= term ||
+                       world.Now() - deposed >= timing::kSessionLife,
                    "rule T4: a file has gone that nobody could renew");
     }
-    if (due_ms != due_before) term = world.group().term();
-    if (term == world.group().term()) deposed = world.Now();
+    if (due_ms != due_before) term = world.term();
+    if (term == world.term()) deposed = world.Now();
   }
 
   World& world;
   std::string path;
   BootTime promised{};
+  uint64_t inode = 0;
   uint64_t due_ms = 0;
   Term term{};         // The time to live was set in this term,
   BootTime deposed{};  // which has not ended before this time.
@@ -67,8 +70,8 @@ void RegisterAgainAndAgain(World& world) {
 void AwaitEmpty(World& world, const std::string& directory, const int& busy) {
   while (world.IsFaulty() || (busy > 0 && world.IsSound())) world.Sleep(1s);
   while (world.IsSound() && !world.NamesIn(directory).empty()) {
-    world.group().clock().Step(24h);
-    world.Sleep(timing::kSessionLife + 20s);
+    if (world.steps_clock) world.StepWallClock(24h);
+    world.Sleep(world.steps_clock ? timing::kSessionLife + 20s : 1s);
   }
 }
 
@@ -154,37 +157,35 @@ struct Farm {
 
 }  // namespace
 
-Report SimulateExpiry(uint64_t seed) {
-  World world(seed);
-  world.Prepare({Mkdir("lives")});
+void RunExpiry(World& world) {
+  Workload workload(world);
+  workload.Prepare({Mkdir("lives")});
   std::vector<Renewer> renewers = {{world, "lives/a"}, {world, "lives/b"}, {world, "lives/c"}};
   int busy = static_cast<int>(renewers.size());
   for (Renewer& renewer : renewers) {
-    world.Spawn([&] {
+    workload.Spawn([&] {
       renewer.Live();
       --busy;
     });
-    world.Always([&] { renewer.Check(); });
+    workload.Always([&] { renewer.Check(); });
   }
-  for (int i = 0; i < 2; ++i) world.Spawn([&] { RegisterAgainAndAgain(world); });
-  world.Spawn([&] { AwaitEmpty(world, "lives", busy); });
-  world.Run(150s);
-  return world.report();
+  for (int i = 0; i < 2; ++i) workload.Spawn([&] { RegisterAgainAndAgain(world); });
+  workload.Spawn([&] { AwaitEmpty(world, "lives", busy); });
+  workload.Join();
 }
 
-Report SimulateQueue(uint64_t seed) {
-  World world(seed);
+void RunQueue(World& world) {
+  Workload workload(world);
   v1::Step make = Do(v1::Step::MAKE_QUEUE, "q");
   make.mutable_queue()->set_attempts(kAttempts);
   make.mutable_queue()->set_delay_ms(200);
-  world.Prepare({Mkdir("q"), make, Mkdir("out")});
+  workload.Prepare({Mkdir("q"), make, Mkdir("out")});
   Farm farm{world};
-  for (int i = 0; i < farm.producers; ++i) world.Spawn([&, i] { farm.Produce(100 * i); });
-  for (int i = 0; i < 4; ++i) world.Spawn([&] { farm.Work(); });
-  world.Spawn([&] { AwaitEmpty(world, "q", farm.producers); });
-  world.Run(70s);
+  for (int i = 0; i < farm.producers; ++i) workload.Spawn([&, i] { farm.Produce(100 * i); });
+  for (int i = 0; i < 4; ++i) workload.Spawn([&] { farm.Work(); });
+  workload.Spawn([&] { AwaitEmpty(world, "q", farm.producers); });
+  workload.Join();
   farm.CheckResults();
-  return world.report();
 }
 
 }  // namespace cairn::testing

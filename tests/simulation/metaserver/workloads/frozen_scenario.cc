@@ -2,12 +2,13 @@
 // change it.
 #include <algorithm>
 
-#include "tests/simulation/coordination/world.h"
+#include "tests/simulation/metaserver/workloads/workload.h"
 
 namespace cairn::testing {
 namespace {
 
 constexpr uint32_t kNoticeSeconds = 10;
+constexpr int kFreezesPerSeed = 50;
 
 struct FrozenRounds {
   // What a reader has of the tree.
@@ -23,7 +24,7 @@ struct FrozenRounds {
     const auto insist = [&](const v1::Step& step) {
       while (world.IsSound() && !client.Run({step})) world.Sleep(1s);
     };
-    for (int round = 0; round < kFreezesPerSeed && world.IsSound(); ++round) {
+    for (int round = 0; round < kFreezesPerSeed && world.IsFaulty(); ++round) {
       insist(Do(v1::Step::FREEZE, "t", kNoticeSeconds));
       world.Rest(5s);
       while (world.IsSound() && IsFrozen() && !client.Run({Do(v1::Step::THAW, "t")})) continue;
@@ -125,7 +126,7 @@ struct FrozenRounds {
       const auto seen = client.CallOnce<v1::PeekResponse>(v1::METADATA_PEEK, peek);
       if (!seen) continue;
       world.Count("lagging reads");
-      const std::vector<BootTime>& commits = world.group().commit_times();
+      const std::vector<BootTime>& commits = world.commit_times();
       world.Expect(seen->age_ms() <= peek.max_age_ms() &&
                        (seen->index() == commits.size() ||
                         commits.at(seen->index()) + 1ms * seen->age_ms() >= sent),
@@ -144,18 +145,17 @@ struct FrozenRounds {
 
 }  // namespace
 
-Report SimulateFreezes(uint64_t seed) {
-  World world(seed);
-  world.Prepare({Mkdir("t"), Put("t/f")});
+void RunFreezes(World& world) {
+  Workload workload(world);
+  workload.Prepare({Mkdir("t"), Put("t/f")});
   FrozenRounds rounds{world};
-  world.Spawn([&] { rounds.Publish(); });
-  world.Spawn([&] { rounds.Read(); });
-  world.Spawn([&] { rounds.Scribble(); });
-  world.Spawn([&] { rounds.ChangeUnderDelegation(); });
-  world.Spawn([&] { rounds.ReadWithLag(); });
-  world.Always([&] { rounds.Check(); });
-  world.Run(2h);
-  return world.report();
+  workload.Spawn([&] { rounds.Publish(); });
+  workload.Spawn([&] { rounds.Read(); });
+  workload.Spawn([&] { rounds.Scribble(); });
+  workload.Spawn([&] { rounds.ChangeUnderDelegation(); });
+  workload.Spawn([&] { rounds.ReadWithLag(); });
+  workload.Always([&] { rounds.Check(); });
+  workload.Join();
 }
 
 }  // namespace cairn::testing

@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "tests/simulation/coordination/world.h"
+#include "tests/simulation/metaserver/workloads/workload.h"
 
 namespace cairn::testing {
 namespace {
@@ -22,7 +22,7 @@ struct Swaps {
     const std::string mark = fmt::format("marks/{}", ++tries);
     const auto swap = client.Transact({Put("counter", std::to_string(value + 1)), Put(mark)},
                                       {IfTag("counter", read->tag())});
-    world.Expect(swap || swap.error().code() == Code::kUnknownSession, "a swap has an error");
+    world.Expect(swap || swap.error().code() == ErrorCode::kUnknownSession, "a swap has an error");
     world.Count(!swap ? "unknown swaps" : swap->has_succeeded() ? "swaps" : "failed swaps");
     if (!swap) return;
     answers[mark] = swap->has_succeeded();
@@ -67,9 +67,6 @@ class CachingMount {
       if (!version_) Cache(client);
       Write(client);
     }
-    v1::CloseSessionRequest close;
-    close.set_session(client.session());
-    (void)client.CallOnce<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, close);
   }
   void CheckCache() {
     if (!version_ || world_.Now() >= lease_ends_ || !world_.Lives(session_)) return;
@@ -148,7 +145,7 @@ void ReadBetweenTags(World& world, const int& bytes) {
   Client client(world);
   v1::ExtendRequest request;
   request.set_inode(world.InodeAt("big"));
-  world.Spare(client.session());
+  world.spared_session = client.session();
   *request.mutable_id() = client.NextId();
   if (!client.Call(v1::METADATA_EXTEND, request)) return;
   std::map<std::string, int> bytes_by_tag;
@@ -165,51 +162,49 @@ void ReadBetweenTags(World& world, const int& bytes) {
 
 }  // namespace
 
-Report SimulateSwaps(uint64_t seed) {
-  World world(seed);
-  world.Prepare({Put("counter", "0"), Mkdir("marks")});
+void RunSwaps(World& world) {
+  Workload workload(world);
+  workload.Prepare({Put("counter", "0"), Mkdir("marks")});
   for (int i = 0; i < kAccounts; ++i) {
-    world.Prepare({Put(std::to_string(i), std::to_string(kFirstBalance))});
+    workload.Prepare({Put(std::to_string(i), std::to_string(kFirstBalance))});
   }
   Swaps swaps{world};
   for (int i = 0; i < 6; ++i) {
-    world.Spawn([&, i] {
+    workload.Spawn([&, i] {
       Client client(world);
       for (; world.IsFaulty(); world.Rest(1s)) {
         i < 4 ? swaps.AddOne(client) : swaps.Transfer(client);
       }
     });
   }
-  world.Run(60s);
+  workload.Join();
   for (const auto& [mark, has_succeeded] : swaps.answers) {
     world.Expect((world.InodeAt(mark) != 0) == has_succeeded, "rule T3: an answer was wrong");
   }
   world.Expect(world.RecordAt("counter").file().inline_data() ==
                    std::to_string(world.NamesIn("marks").size()),
                "the counter is not the number of swaps that have run");
-  return world.report();
 }
 
-Report SimulateMounts(uint64_t seed) {
-  World world(seed);
-  world.Prepare({Mkdir("cached"), Mkdir("flags"), Put("big")});
+void RunMounts(World& world) {
+  Workload workload(world);
+  workload.Prepare({Mkdir("cached"), Mkdir("flags"), Put("big")});
   int bytes = 0;
   CachingMount mount(world, bytes);
-  world.Spawn([&] { mount.Live(); });
-  world.Always([&] { mount.CheckCache(); });
-  world.Spawn([&] { ReadBetweenTags(world, bytes); });
-  world.Spawn([&] {
+  workload.Spawn([&] { mount.Live(); });
+  workload.Always([&] { mount.CheckCache(); });
+  workload.Spawn([&] { ReadBetweenTags(world, bytes); });
+  workload.Spawn([&] {
     Client client(world);
     for (; world.IsFaulty(); world.Rest(1s)) client.Run({Put("flags/go")});
   });
-  world.Spawn([&] {
+  workload.Spawn([&] {
     Client client(world);
     for (; world.IsFaulty(); world.Rest(500ms)) {
       client.Run({Remove("flags/go"), Put("cached/x")}, {If(v1::Condition::EXISTS, "flags/go")});
     }
   });
-  world.Run(90s);
-  return world.report();
+  workload.Join();
 }
 
 }  // namespace cairn::testing
