@@ -60,7 +60,8 @@ bool ScheduledTask::BeginIfDue() {
 void ScheduledTask::RecordRun(BootTime began, const Status& result) {
   status_.last_end = clock_.Now();
   status_.last_duration = *status_.last_end - began;
-  status_.last_error = result;
+  // A follower does not repeat the run, and would show this error forever.
+  status_.last_error = result.code() == ErrorCode::kNotLeader ? OkStatus() : result;
   if (!result.ok()) ++status_.errors;
   // These causes have health codes of their own.
   if (result.ok() || IsOutageOrRestore(result) || result.code() == ErrorCode::kNoSpace) {
@@ -68,6 +69,12 @@ void ScheduledTask::RecordRun(BootTime began, const Status& result) {
   } else if (!status_.failing_since) {
     status_.failing_since = status_.last_end;
   }
+}
+
+void ScheduledTask::ClearStatus() {
+  backlog_ = 0;
+  status_.last_error = OkStatus();
+  status_.failing_since.reset();
 }
 
 bool ScheduledTask::WaitUntilDue() {
@@ -117,6 +124,10 @@ void TaskScheduler::Follow(ReplicatedState& state) {
 void TaskScheduler::NoteLeadership(Term term) {
   for (const auto& hook : term_hooks_) hook(term);
   CheckBecameReady();  // A Raft snapshot replaces the rows without a batch.
+  for (ScheduledTask& task : tasks_) {
+    absl::MutexLock lock(&task.mu_);
+    task.ClearStatus();
+  }
   announced_term_ = term.value;
   WakeAll();
 }
@@ -179,9 +190,7 @@ void TaskScheduler::RunIfDue(ScheduledTask& task) {
   if (runs) {
     task.RecordRun(began, internal::StatusOf(pause));
   } else {
-    task.backlog_ = 0;
-    task.status_.last_error = OkStatus();
-    task.status_.failing_since.reset();
+    task.ClearStatus();
   }
   task.status_.last_progress.reset();
   // A rejected command is a batch too, which must not shorten the pause before its retry.

@@ -66,6 +66,7 @@ class ScheduledTask {
 
   bool BeginIfDue();
   void RecordRun(BootTime began, const Status& result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ClearStatus() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Returns false once the task is stopped.
   bool WaitUntilDue();
 

@@ -113,12 +113,12 @@ Result<Duration> TreeJobRunner::RunOnce() {
   const std::unique_ptr<ReadView> view = parts_.state.View();
   const Result<v1::StateRecord> state = LoadState(*view);
   RETURN_IF_ERROR(state);
+  task_.SetBacklog(state->books().tree_job_count());
   if (state->books().tree_job_count() == 0 && drives.empty()) return kUntilWoken;
   Result<std::vector<v1::TreeJobRecord>> jobs = FindTreeJobs(*view);
   RETURN_IF_ERROR(jobs);
   std::erase_if(*jobs, [](const auto& job) { return job.state() == v1::TreeJobRecord::ENDED; });
   ForgetEnded(*jobs);
-  task_.SetBacklog(jobs->size());
   std::ranges::stable_sort(*jobs, {}, [&](const auto& job) { return drives[job.id()].due; });
   Duration pause = kUntilWoken;
   for (const v1::TreeJobRecord& job : *jobs) {

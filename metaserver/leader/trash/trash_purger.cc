@@ -33,6 +33,22 @@ bool IsTrashDue(const v1::TrashBooks& trash, uint64_t clock_ms) {
   return is_due(trash.small()) || is_due(trash.large());
 }
 
+// Reads no row unless the last purge has left some behind. After an error the count is too low.
+uint64_t CountDueEntries(const ReadView& view, const v1::TrashBooks& trash) {
+  constexpr uint64_t kMaxCounted = 1000;
+  uint64_t count = 0;
+  for (const bool is_large : {false, true}) {
+    const v1::TrashBooks::Queue& queue = is_large ? trash.large() : trash.small();
+    if (queue.rows() == 0 || queue.first_due_ms() > trash.clock_ms()) continue;
+    const uint64_t limit = count + std::min<uint64_t>(queue.rows(), kMaxCounted);
+    const std::string first = schema::TrashQueueKey(is_large, queue.first_due_ms(), 0);
+    const std::string end = schema::TrashQueueKey(is_large, trash.clock_ms() + 1, 0);
+    const auto add = [&](std::string_view key, auto) { return key < end && ++count < limit; };
+    (void)view.Scan(schema::TrashQueuePrefix(is_large), first, add).ok();
+  }
+  return count;
+}
+
 }  // namespace
 
 TrashPurger::TrashPurger(Parts parts, TaskScheduler& tasks)
@@ -98,7 +114,7 @@ void TrashPurger::Tick() {
   is_fair_ = parts_.shares != nullptr && state->cluster_version() >= kRetainedSpaceClusterVersion;
   const v1::TrashBooks& trash = state->books().trash();
   const SpaceShortage shortage = MeasureShortage(trash);
-  task_.SetBacklog(trash.sums().entries());
+  task_.SetBacklog(parts_.state.Serves() ? CountDueEntries(*view, trash) : 0);
   forecast_.Tick(*view, trash,
                  {.can_purge = CanFreeChunks(trash),
                   .disks_free_space = shortage.transient_bytes > 0,

@@ -66,6 +66,20 @@ class TaskSchedulerTest : public ::testing::Test {
   std::string ran_;
 };
 
+TEST_F(TaskSchedulerTest, AFormerLeaderShowsNoFailureOrBacklogOfItsTerm) {
+  ScheduledTask& task = Add("d", {TaskScope::kOnDemand});
+  task.SetBacklog(3);
+  result_ = Fail(ErrorCode::kCorruption, "bad row");
+  tasks_.RunNow("d");
+  ASSERT_TRUE(task.status().failing_since.has_value());
+  state_.announce(Term());
+  EXPECT_FALSE(task.status().failing_since.has_value());
+  EXPECT_EQ(task.status().backlog, 0U);
+  result_ = Fail(ErrorCode::kNotLeader, "the term ended during the run");
+  tasks_.RunNow("d");
+  EXPECT_TRUE(task.status().last_error.ok());
+}
+
 TEST_F(TaskSchedulerTest, LeaderTasksWaitForAClusterWithoutAPendingRestore) {
   Add("l", {});
   Add("a", {TaskScope::kAnyLeader});
