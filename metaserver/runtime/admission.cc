@@ -17,12 +17,8 @@ Result<std::shared_ptr<const Admission>> LoadAdmission(const ReadView& view) {
   admission->sync_era = state.books().sync_era();
   ASSIGN_OR_RETURN(const auto keys, LoadRow<v1::TokenKeysRecord>(view, schema::TokenKeysKey()));
   if (keys) admission->keys.assign(keys->keys().begin(), keys->keys().end());
-  RETURN_IF_ERROR(ScanRows<v1::Fence>(view, schema::kFencePrefix, schema::kFencePrefix,
-                                      [&](std::string_view, v1::Fence fence) {
-                                        fence.clear_written();
-                                        admission->fences.push_back(std::move(fence));
-                                        return true;
-                                      }));
+  ASSIGN_OR_RETURN(admission->fences, LoadRows<v1::Fence>(view, schema::kFencePrefix));
+  for (v1::Fence& fence : admission->fences) fence.clear_written();
   return admission;
 }
 

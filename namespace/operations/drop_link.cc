@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "namespace/operations/extenders.h"
+#include "namespace/rows/scan_rows.h"
 #include "namespace/runs.h"
 #include "namespace/times.h"
 
@@ -13,11 +14,10 @@ namespace {
 
 Result<std::set<uint64_t>> AllSessions(const MetadataTransaction& txn) {
   std::set<uint64_t> sessions;
-  RETURN_IF_ERROR(txn.Scan(schema::kSessionPrefix, schema::kSessionPrefix,
-                           [&](std::string_view key, std::string_view) {
-                             sessions.insert(schema::KeyNumber(key.substr(1)));
-                             return true;
-                           }));
+  RETURN_IF_ERROR(
+      ForEachRawRow(txn, schema::kSessionPrefix, [&](std::string_view key, std::string_view) {
+        sessions.insert(schema::KeyNumber(key.substr(1)));
+      }));
   return sessions;
 }
 

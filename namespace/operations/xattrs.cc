@@ -28,11 +28,9 @@ Status PutXattr(std::string_view name, std::string_view value, v1::InodeRecord& 
   sizes.Add(name, value);
   bool replaces = false;
   if (attributes.xattrs() > 0) {
-    const std::string prefix = schema::XattrPrefix(id);
-    RETURN_IF_ERROR(
-        ScanRows<v1::XattrRecord>(txn, prefix, prefix, [&](auto, const v1::XattrRecord& row) {
+    RETURN_IF_ERROR(ForEachRow<v1::XattrRecord>(
+        txn, schema::XattrPrefix(id), [&](auto, const v1::XattrRecord& row) {
           row.name() == name ? void(replaces = true) : sizes.Add(row.name(), row.value());
-          return true;
         }));
   }
   if (sizes.list > kMaxXattrListBytes - kRoomForAclNames || sizes.total > kMaxXattrTotalBytes) {

@@ -43,14 +43,17 @@ Result<v1::DentryRecord> LoadEntry(const ReadView& view, InodeId parent, std::st
   return *std::move(entry);
 }
 
-Result<bool> IsEmptyDirectory(const ReadView& view, InodeId inode) {
-  bool empty = true;
-  const std::string prefix = schema::DentryPrefix(inode);
+Result<bool> HasRows(const ReadView& view, std::string_view prefix) {
+  bool found = false;
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view, std::string_view) {
-    empty = false;
+    found = true;
     return false;
   }));
-  return empty;
+  return found;
+}
+
+Result<bool> IsEmptyDirectory(const ReadView& view, InodeId inode) {
+  return HasRows(view, schema::DentryPrefix(inode)).map(std::logical_not());
 }
 
 Result<v1::StateRecord> LoadState(const ReadView& view) {

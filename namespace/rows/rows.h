@@ -37,6 +37,7 @@ Result<std::optional<v1::DentryRecord>> FindEntry(const ReadView& view, InodeId 
                                                   std::string_view name);
 // kNotFound: no entry of this name.
 Result<v1::DentryRecord> LoadEntry(const ReadView& view, InodeId parent, std::string_view name);
+Result<bool> HasRows(const ReadView& view, std::string_view prefix);
 Result<bool> IsEmptyDirectory(const ReadView& view, InodeId inode);
 // The default record before the cluster is founded.
 Result<v1::StateRecord> LoadState(const ReadView& view);

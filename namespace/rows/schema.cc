@@ -5,6 +5,10 @@
 
 namespace cairn::schema {
 
+InodeId KeyInode(std::string_view key) {
+  return InodeId(KeyNumber(key.substr(1)));
+}
+
 uint64_t DentryCookie(std::string_view dentry_key) {
   return KeyNumber(dentry_key.substr(1 + sizeof(uint64_t)));
 }

@@ -117,6 +117,8 @@ CAIRN_ROW_KINDS(CAIRN_DEFINE_KEYS)
 inline constexpr KeyFormat<void(InodeId parent, uint64_t cookie)> DentryFrom{DentryKey.letter};
 
 uint64_t DentryCookie(std::string_view dentry_key);
+// The first field of a key that begins with an inode or a layer.
+InodeId KeyInode(std::string_view key);
 InodeId LockedInode(std::string_view lock_owner_key);
 std::pair<SessionId, InodeId> ParseDelegationKey(std::string_view key);
 

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "common/hash.h"
+#include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {
@@ -43,9 +44,8 @@ Result<uint64_t> HashAfter(uint64_t hash, const ReadView& before, const RowChang
 Result<uint64_t> HashOf(const ReadView& view) {
   const std::string state_key = schema::StateKey();
   uint64_t hash = 0;
-  RETURN_IF_ERROR(view.Scan("", "", [&](std::string_view key, std::string_view value) {
+  RETURN_IF_ERROR(ForEachRawRow(view, "", [&](std::string_view key, std::string_view value) {
     if (key != state_key) hash += RowHash(key, value);
-    return true;
   }));
   return hash;
 }

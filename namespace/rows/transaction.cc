@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "namespace/rows/scan_rows.h"
 #include "namespace/runs.h"
 
 namespace cairn {
@@ -51,6 +52,13 @@ Result<std::optional<std::string>> MetadataTransaction::Get(std::string_view key
   auto value = rows_.Get(key);
   if (!value) store_status_ = value.error();
   return value;
+}
+
+Status MetadataTransaction::EraseAll(std::string_view prefix) {
+  std::vector<std::string> keys;
+  RETURN_IF_ERROR(ForEachRawRow(*this, prefix, [&](auto key, auto) { keys.emplace_back(key); }));
+  for (std::string& key : keys) Erase(std::move(key));
+  return OkStatus();
 }
 
 Status MetadataTransaction::Scan(

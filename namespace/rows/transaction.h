@@ -59,6 +59,7 @@ class MetadataTransaction final : public ReadView {
   void PutNumber(std::string key, uint64_t value);
   void PutBytes(std::string key, std::string row) { rows_.Put(std::move(key), std::move(row)); }
   void Erase(std::string key) { rows_.Erase(std::move(key)); }
+  Status EraseAll(std::string_view prefix);
 
   // Only the following methods may write inodes and names, because they fill the ChangeSet.
 

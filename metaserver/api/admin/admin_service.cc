@@ -76,22 +76,23 @@ Status AdminService::AddRows(const ReadView& view, v1::GetStatusResponse& respon
   ASSIGN_OR_RETURN(const auto repair, LoadRow<v1::RepairRecord>(view, schema::RepairKey()));
   if (repair) *response.mutable_repair() = *repair;
   ASSIGN_OR_RETURN(const auto locks, CountLocks(view));
-  return ScanRows<v1::SessionRecord>(
-      view, schema::kSessionPrefix, schema::kSessionPrefix,
-      [&](std::string_view, const v1::SessionRecord& record) {
-        v1::SessionStatus& session = *response.add_sessions();
-        session.set_session(record.id());
-        session.set_host(record.host());
-        session.set_mount_point(record.mount_point());
-        *session.mutable_opened() = record.opened();
-        const SessionId id(record.id());
-        if (parts_.open_files) session.set_open_files(parts_.open_files(id));
-        if (parts_.silence) session.set_silent_ms(Milliseconds(parts_.silence(id)));
-        if (parts_.leases) session.set_leases(parts_.leases(id));
-        const auto held = locks.find(id);
-        if (held != locks.end()) session.set_locks(held->second);
-        return response.sessions_size() < kMaxSessionsListed;
-      });
+  return ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix,
+                                     [&](std::string_view, const v1::SessionRecord& record) {
+                                       v1::SessionStatus& session = *response.add_sessions();
+                                       session.set_session(record.id());
+                                       session.set_host(record.host());
+                                       session.set_mount_point(record.mount_point());
+                                       *session.mutable_opened() = record.opened();
+                                       const SessionId id(record.id());
+                                       if (parts_.open_files)
+                                         session.set_open_files(parts_.open_files(id));
+                                       if (parts_.silence)
+                                         session.set_silent_ms(Milliseconds(parts_.silence(id)));
+                                       if (parts_.leases) session.set_leases(parts_.leases(id));
+                                       const auto held = locks.find(id);
+                                       if (held != locks.end()) session.set_locks(held->second);
+                                       return response.sessions_size() < kMaxSessionsListed;
+                                     });
 }
 
 Result<v1::GetStatusResponse> AdminService::GetStatus() {

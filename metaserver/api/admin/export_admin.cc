@@ -51,15 +51,10 @@ Result<v1::Export> CompleteExport(ReplicatedState& state, v1::Export rule) {
 }
 
 Result<std::vector<SessionId>> FindOutdatedSessions(const ReadView& view) {
-  std::vector<v1::SessionRecord> sessions;
-  const auto collect = [&](std::string_view, v1::SessionRecord session) {
-    if (!session.certificate().empty()) sessions.push_back(std::move(session));
-    return true;
-  };
-  RETURN_IF_ERROR(
-      ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix, schema::kSessionPrefix, collect));
+  ASSIGN_OR_RETURN(const auto sessions, LoadRows<v1::SessionRecord>(view, schema::kSessionPrefix));
   std::vector<SessionId> outdated;
   for (const v1::SessionRecord& session : sessions) {
+    if (session.certificate().empty()) continue;
     const auto rule = FindExport(view, session.certificate());
     if (!rule && rule.error().code() != ErrorCode::kAccessDenied) return Fail(rule.error());
     if (!rule || (*rule ? (*rule)->serial() : 0) != session.export_serial()) {

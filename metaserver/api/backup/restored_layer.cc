@@ -18,7 +18,7 @@ Result<std::map<InodeId, Row>> LoadSomeRows(const ReadView& view, const std::str
                                             std::optional<InodeId>& end) {
   std::map<InodeId, Row> rows;
   RETURN_IF_ERROR(ScanRows<Row>(view, from.substr(0, 1), from, [&](std::string_view key, Row row) {
-    const InodeId number(schema::KeyNumber(key.substr(1)));
+    const InodeId number = schema::KeyInode(key);
     if (end && number >= *end) return false;
     if (rows.size() == kRestoredRowsAtOnce) {
       end = number;

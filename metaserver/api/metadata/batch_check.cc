@@ -168,13 +168,7 @@ class BatchCheck::Run {
 
   // After an error of the store the batch is not refused for this.
   bool HasDelegation() const {
-    const std::string prefix = schema::DelegationPrefix(session_);
-    bool has_row = false;
-    const auto stop = [&](std::string_view, std::string_view) {
-      has_row = true;
-      return false;
-    };
-    return !view_.Scan(prefix, prefix, stop).ok() || has_row;
+    return HasRows(view_, schema::DelegationPrefix(session_)).value_or(true);
   }
 
   Result<bool> HasDelegationRow(uint64_t directory) const {

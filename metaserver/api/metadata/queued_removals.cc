@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {
@@ -35,10 +36,8 @@ Status AwaitQueuedRemovals(const ReadView& view, LeaseTable& leases, InodeId dir
       sessions.insert(session);
       directories.push_back(delegated);
     }
-    return true;
   };
-  if (is_tree)
-    RETURN_IF_ERROR(view.Scan(schema::kDelegationPrefix, schema::kDelegationPrefix, add));
+  if (is_tree) RETURN_IF_ERROR(ForEachRawRow(view, schema::kDelegationPrefix, add));
   AwaitEachDelegation(leases, std::move(directories), go);
   return OkStatus();
 }

@@ -8,19 +8,6 @@
 
 namespace cairn {
 
-namespace {
-
-Result<bool> HoldsLocks(const ReadView& view, SessionId session) {
-  bool any = false;
-  const std::string prefix = schema::LockOwnerPrefix(session);
-  RETURN_IF_ERROR(view.Scan(prefix, prefix, [&any](std::string_view, std::string_view) {
-    any = true;
-    return false;
-  }));
-  return any;
-}
-
-}  // namespace
 
 Status LockRelease::RunOnce() {
   awaits_fence_ = false;
@@ -39,7 +26,8 @@ Status LockRelease::RunOnce() {
                                       }));
   bool all_settled = true;
   for (const v1::Fence& fence : fences) {
-    ASSIGN_OR_RETURN(const bool holds, HoldsLocks(*view, SessionId(fence.session())));
+    ASSIGN_OR_RETURN(const bool holds,
+                     HasRows(*view, schema::LockOwnerPrefix(SessionId(fence.session()))));
     if (holds) Release(SessionId(fence.session()));
     all_settled = all_settled && !holds;
     if (all_settled) settled_ = fence.sequence();

@@ -36,35 +36,27 @@ void AddWriters(InodeId inode, const v1::ExtendRecord& record, EarlierLeases& le
 Status LoadEarlierLeases(const ReadView& view, EarlierLeases& leases) {
   const auto add_reader = [&](std::string_view, const v1::SessionRecord& session) {
     if (session.leases()) leases.readers.emplace_back(session.id());
-    return true;
   };
   const auto add_writers = [&](std::string_view key, const v1::ExtendRecord& record) {
-    AddWriters(InodeId(schema::KeyNumber(key.substr(1))), record, leases);
-    return true;
+    AddWriters(schema::KeyInode(key), record, leases);
   };
   // A session that was shut out may write its files until the fence has passed (rule L1).
   const auto add_fenced = [&](std::string_view, const v1::Fence& fence) {
     const SessionId session(fence.session());
     for (const uint64_t inode : fence.written()) leases.writers.emplace_back(session, inode);
     leases.fences[session] = fence.sequence();
-    return true;
   };
-  RETURN_IF_ERROR(ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix, schema::kSessionPrefix,
-                                              add_reader));
-  RETURN_IF_ERROR(
-      ScanRows<v1::ExtendRecord>(view, schema::kExtendPrefix, schema::kExtendPrefix, add_writers));
-  return ScanRows<v1::Fence>(view, schema::kFencePrefix, schema::kFencePrefix, add_fenced);
+  RETURN_IF_ERROR(ForEachRow<v1::SessionRecord>(view, schema::kSessionPrefix, add_reader));
+  RETURN_IF_ERROR(ForEachRow<v1::ExtendRecord>(view, schema::kExtendPrefix, add_writers));
+  return ForEachRow<v1::Fence>(view, schema::kFencePrefix, add_fenced);
 }
 
 // Returns whether the session has a flock, or a lock on a file with waiters. Elections and queues
 // observe flocks without asking for them, to detect that their holder has failed.
 Result<bool> HasObservedLock(const ReadView& view, SessionId session) {
-  std::set<InodeId> files;
-  const std::string prefix = schema::LockOwnerPrefix(session);
-  RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
-    files.insert(schema::LockedInode(key));
-    return true;
-  }));
+  ASSIGN_OR_RETURN(const auto owned,
+                   LoadKeys(view, schema::LockOwnerPrefix(session), schema::LockedInode));
+  const std::set<InodeId> files(owned.begin(), owned.end());
   const auto is_own_flock = [session](const v1::LockEntry& lock) {
     return lock.flock() && lock.session() == session.value;
   };
@@ -93,8 +85,7 @@ Result<bool> HasSuccessor(const ReadView& view, const Notices& notices, SessionI
             other.certificate() == old->certificate();
     return !found;
   };
-  RETURN_IF_ERROR(
-      ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix, schema::kSessionPrefix, check));
+  RETURN_IF_ERROR(ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix, check));
   return found;
 }
 

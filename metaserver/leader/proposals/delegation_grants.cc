@@ -43,12 +43,11 @@ using DelegatedRows = google::protobuf::RepeatedPtrField<v1::DelegatedRow>;
 // Returns the size of the rows that begin with `prefix`.
 Result<size_t> CopyRows(const ReadView& view, const std::string& prefix, DelegatedRows& rows) {
   size_t bytes = 0;
-  RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view value) {
+  RETURN_IF_ERROR(ForEachRawRow(view, prefix, [&](std::string_view key, std::string_view value) {
     v1::DelegatedRow& row = *rows.Add();
     row.set_key(key.data(), key.size());
     row.set_value(value.data(), value.size());
     bytes += key.size() + value.size();
-    return true;
   }));
   return bytes;
 }
@@ -141,14 +140,14 @@ bool HasWideDelegations(const ReadView& view) {
 
 // Returns how many names it has looked at. The first subdirectory ends up on top of `stack`.
 size_t PushSubdirectories(const ReadView& view, InodeId directory, std::vector<InodeId>& stack) {
-  const std::string prefix = schema::DentryPrefix(directory);
   std::vector<InodeId> found;
   size_t names = 0;
   const auto add = [&](std::string_view, const v1::DentryRecord& entry) {
     if (S_ISDIR(entry.mode())) found.emplace_back(entry.inode());
     return ++names < kMaxNeighbourNames;
   };
-  if (!ScanRows<v1::DentryRecord>(view, prefix, prefix, add).ok()) return kMaxNeighbourNames;
+  if (!ScanRows<v1::DentryRecord>(view, schema::DentryPrefix(directory), add).ok())
+    return kMaxNeighbourNames;
   stack.insert(stack.end(), found.rbegin(), found.rend());
   return names;
 }
@@ -188,7 +187,7 @@ class DelegationGrants::FileGrant {
     };
     RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(*view, prefix, from, visit));
     if (status.ok() && WantsMore()) {
-      RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(*view, prefix, prefix, visit_earlier));
+      RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(*view, prefix, visit_earlier));
     }
     grants_.leases_.RecallReaders(asker_.session, recalled_);
     if (!recalled_.empty()) response_.set_recalls_readers(true);
@@ -393,9 +392,8 @@ Status DelegationGrants::Grant(const Asker& asker, const v1::DelegationRequest& 
   }
   const auto add = [&](std::string_view, v1::Pool pool) {
     *response.add_pools() = std::move(pool);
-    return true;
   };
-  return ScanRows<v1::Pool>(*view, schema::kPoolPrefix, schema::kPoolPrefix, add);
+  return ForEachRow<v1::Pool>(*view, schema::kPoolPrefix, add);
 }
 
 Status DelegationGrants::GrantDirectory(const Asker& asker, const v1::DelegationRequest& request,
@@ -431,24 +429,19 @@ Status DelegationGrants::GrantDirectory(const Asker& asker, const v1::Delegation
 }
 
 Result<EarlierDelegations> LoadDelegated(const ReadView& view, size_t most_names) {
-  std::vector<std::pair<SessionId, InodeId>> directories;
-  RETURN_IF_ERROR(view.Scan(schema::kDelegationPrefix, schema::kDelegationPrefix,
-                            [&](std::string_view key, std::string_view) {
-                              directories.push_back(schema::ParseDelegationKey(key));
-                              return true;
-                            }));
+  ASSIGN_OR_RETURN(const auto directories,
+                   LoadKeys(view, schema::kDelegationPrefix, schema::ParseDelegationKey));
   EarlierDelegations delegated{directories, {}};
   if (DelegationBugIs(DelegationBug::kNewLeaderForgetsFiles)) return delegated;
   if (!HasWideDelegations(view)) most_names = SIZE_MAX;
   std::map<SessionId, size_t> names;
   for (const auto& directory : directories) {
     const SessionId session = directory.first;
-    const std::string prefix = schema::DentryPrefix(directory.second);
     const auto add = [&](std::string_view, const v1::DentryRecord& entry) {
       if (!S_ISDIR(entry.mode())) delegated.inodes.emplace_back(session, InodeId(entry.inode()));
       return ++names[session] <= most_names;
     };
-    RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view, prefix, prefix, add));
+    RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view, schema::DentryPrefix(directory.second), add));
   }
   for (const auto& [session, count] : names) {
     if (count > most_names) delegated.with_unlisted_files.push_back(session);

@@ -7,6 +7,7 @@
 
 #include "common/logging.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 
@@ -42,9 +43,8 @@ void OrphanRelease::ReleaseOrphansOf(SessionId session) {
     if (ParseRow(key, value, orphan).ok() && std::ranges::count(orphan.holders(), session.value)) {
       orphans.emplace_back(schema::KeyNumber(key.substr(1)));
     }
-    return true;
   };
-  const Status status = state_.View()->Scan(schema::kOrphanPrefix, schema::kOrphanPrefix, collect);
+  const Status status = ForEachRawRow(*state_.View(), schema::kOrphanPrefix, collect);
   if (!status.ok()) LOG_WARN("cannot read orphaned inodes error={}", status);
   for (const InodeId orphan : orphans) ReleaseStrangers(orphan);
 }

@@ -10,6 +10,7 @@
 #include "metaserver/machine/quotas/standing.h"
 #include "namespace/mount_rules.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {
@@ -43,14 +44,13 @@ void LogLargestHolder(const ReadView& view, QuotaId quota) {
   const auto look = [&](std::string_view key, std::string_view) {
     const SessionId session(schema::KeyNumber(key.substr(1)));
     const auto row = LoadRow<v1::AllowanceRecord>(view, schema::AllowanceKey(session, quota));
-    if (!row || !*row) return true;
+    if (!row || !*row) return;
     const Room held = Room::From((*row)->granted()) - Room::From((*row)->released());
-    if (std::pair(held.bytes, held.inodes) <= std::pair(most.bytes, most.inodes)) return true;
+    if (std::pair(held.bytes, held.inodes) <= std::pair(most.bytes, most.inodes)) return;
     holder = session;
     most = held;
-    return true;
   };
-  if (!view.Scan(schema::kSessionPrefix, schema::kSessionPrefix, look).ok()) return;
+  if (!ForEachRawRow(view, schema::kSessionPrefix, look).ok()) return;
   LOG_WARN("calls are waiting for reserved quota space quota=\"{}\" session={} bytes={} inodes={}",
            QuotaName(quota), holder, most.bytes, most.inodes);
 }

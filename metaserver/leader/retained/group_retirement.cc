@@ -33,21 +33,18 @@ Status VisitAllInodes(const ReadView& view, const std::function<bool()>& is_want
   };
   const std::string_view live = schema::kInodePrefix;
   RETURN_IF_ERROR(ScanRows<v1::InodeRecord>(
-      view, live, live, [&](auto, const auto& row) { return look(row, LayerUser::Kind::kFile); }));
+      view, live, [&](auto, const auto& row) { return look(row, LayerUser::Kind::kFile); }));
   const std::string saved = SavedRowPrefix(live).substr(0, 1 + live.size());
-  RETURN_IF_ERROR(
-      ScanRows<v1::SavedRow>(view, saved, saved, [&](std::string_view key, const auto& row) {
-        return look(row.inode(), LayerUser::Kind::kSnapshot,
-                    schema::KeyNumber(key.substr(key.size() - sizeof(uint64_t))));
-      }));
-  const std::string large = schema::TrashedInodeKey(InodeId()).substr(0, 1);
-  RETURN_IF_ERROR(ScanRows<v1::TrashedInode>(view, large, large, [&](auto, const auto& row) {
-    return look(row.inode(), LayerUser::Kind::kTrash);
+  RETURN_IF_ERROR(ScanRows<v1::SavedRow>(view, saved, [&](std::string_view key, const auto& row) {
+    return look(row.inode(), LayerUser::Kind::kSnapshot,
+                schema::KeyNumber(key.substr(key.size() - sizeof(uint64_t))));
   }));
-  const std::string small = schema::TrashQueuePrefix(/*is_large=*/false);
-  RETURN_IF_ERROR(ScanRows<v1::QueuedTrash>(view, small, small, [&](auto, const auto& row) {
-    return look(row.kept().inode(), LayerUser::Kind::kTrash);
-  }));
+  RETURN_IF_ERROR(ScanRows<v1::TrashedInode>(
+      view, schema::kTrashedInodePrefix,
+      [&](auto, const auto& row) { return look(row.inode(), LayerUser::Kind::kTrash); }));
+  RETURN_IF_ERROR(ScanRows<v1::QueuedTrash>(
+      view, schema::TrashQueuePrefix(/*is_large=*/false),
+      [&](auto, const auto& row) { return look(row.kept().inode(), LayerUser::Kind::kTrash); }));
   return is_aborted ? Status(ErrorCode::kNotLeader, "this metaserver is no longer the leader")
                     : OkStatus();
 }

@@ -67,7 +67,7 @@ Status LayerPruner::FindCandidates(const ReadView& view,
   std::vector<LayerFold> prunes;
   for (const auto& [key, layer] : page) {
     if (layer.users() < (is_disk_full ? 1 : 2) || candidates.size() >= kMaxPrunesPerPass) continue;
-    const InodeId id(schema::KeyNumber(key.substr(schema::kLayerPrefix.size())));
+    const InodeId id = schema::KeyInode(key);
     std::optional<LayerFold> prune =
         PlanPruneOf(view, id, UserCheck::kCount).value_or(std::nullopt);
     if (!prune) continue;

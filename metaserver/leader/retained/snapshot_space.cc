@@ -36,7 +36,7 @@ Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const Pace
     std::vector<LayerFold> prunes;
     for (const auto& [key, layer] : page) {
       if (layer.state() == v1::LayerRecord::TOP || layer.runs().empty()) continue;
-      const InodeId id(schema::KeyNumber(key.substr(schema::kLayerPrefix.size())));
+      const InodeId id = schema::KeyInode(key);
       auto viewers = FindViewers(view, id).value_or(std::vector<LayerViewer>());
       const InodeId directory = FindHoldingDirectory(view, viewers);
       std::erase_if(viewers, IsRetainedViewer);

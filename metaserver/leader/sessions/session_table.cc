@@ -7,6 +7,7 @@
 
 #include "monitoring/activity_counter.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 
@@ -34,22 +35,16 @@ Status SessionTable::Restore(const ReadView& view) {
   last_look_ = now;  // The process may be paused before its first look.
   restored_ = now;
   power_losses_ = 0;
-  Status parsed;
-  RETURN_IF_ERROR(view.Scan(schema::kSessionPrefix, schema::kSessionPrefix,
-                            [&](std::string_view key, std::string_view value) {
-                              v1::SessionRecord row;
-                              parsed = ParseRow(key, value, row);
-                              if (!parsed.ok()) return false;
-                              mu_.AssertHeld();
-                              const SessionId session(schema::KeyNumber(key.substr(1)));
-                              Entry& entry = sessions_[session];
-                              entry.last_heard = now;
-                              if (row.has_user()) entry.user = row.user();
-                              if (row.leases()) entry.checked_power_losses = 0;
-                              unreclaimed_.insert(session);
-                              return true;
-                            }));
-  return parsed;
+  const auto add = [&](std::string_view key, const v1::SessionRecord& row) {
+    mu_.AssertHeld();
+    const SessionId session(schema::KeyNumber(key.substr(1)));
+    Entry& entry = sessions_[session];
+    entry.last_heard = now;
+    if (row.has_user()) entry.user = row.user();
+    if (row.leases()) entry.checked_power_losses = 0;
+    unreclaimed_.insert(session);
+  };
+  return ForEachRow<v1::SessionRecord>(view, schema::kSessionPrefix, add);
 }
 
 void SessionTable::Add(SessionId session, std::optional<uint32_t> user) {

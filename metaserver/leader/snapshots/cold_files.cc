@@ -7,6 +7,7 @@
 #include "common/logging.h"
 #include "metaserver/leader/snapshots/sync_wait.h"
 #include "metaserver/machine/layers/file_layers.h"
+#include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -107,12 +108,11 @@ void ColdFiles::RecallWritersOfFrozenFiles() {
   if (state && state->books().era() == 0) return;
   std::vector<InodeId> frozen;
   const auto add = [&](std::string_view key, std::string_view) {
-    const InodeId inode(schema::KeyNumber(key.substr(schema::kExtendPrefix.size())));
+    const InodeId inode = schema::KeyInode(key);
     const Result<v1::InodeRecord> file = LoadInode(*view, inode);
     if (file && TopLayerOf(inode, file->file()) == InodeId()) frozen.push_back(inode);
-    return true;
   };
-  const Status scanned = view->Scan(schema::kExtendPrefix, schema::kExtendPrefix, add);
+  const Status scanned = ForEachRawRow(*view, schema::kExtendPrefix, add);
   if (!scanned.ok()) LOG_ERROR("cannot determine the writers of frozen files error={}", scanned);
   parts_.leases.AskToSettle(frozen, {});
 }

@@ -42,11 +42,10 @@ void Schedules::Load() {
     troubles_.clear();
   }
   const auto begin = [&](std::string_view key, const v1::SnapshotSchedule& schedule) {
-    Begin(InodeId(schema::KeyNumber(key.substr(schema::kSchedulePrefix.size()))), schedule);
-    return true;
+    Begin(schema::KeyInode(key), schedule);
   };
-  const Status loaded = ScanRows<v1::SnapshotSchedule>(
-      *parts_.state.View(), schema::kSchedulePrefix, schema::kSchedulePrefix, begin);
+  const Status loaded =
+      ForEachRow<v1::SnapshotSchedule>(*parts_.state.View(), schema::kSchedulePrefix, begin);
   if (!loaded.ok()) LOG_ERROR("cannot load snapshot schedules error={}", loaded);
 }
 

@@ -24,8 +24,7 @@ Result<InodeId> FindNextWithSnapshots(const ReadView& view, uint64_t first) {
   InodeId next;
   RETURN_IF_ERROR(view.Scan(schema::kSnapshotPrefix, schema::SnapshotPrefix(InodeId(first)),
                             [&](std::string_view key, auto) {
-                              next = InodeId(
-                                  schema::KeyNumber(key.substr(schema::kSnapshotPrefix.size())));
+                              next = schema::KeyInode(key);
                               return false;
                             }));
   return next;

@@ -8,6 +8,7 @@
 #include "common/printable.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/snapshot_steps.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 namespace {
@@ -29,9 +30,8 @@ Result<std::set<SessionId>> FindDelegatesOf(const ReadView& view, std::vector<In
   const auto add = [&](std::string_view key, std::string_view) {
     const auto [session, directory] = schema::ParseDelegationKey(key);
     if (std::ranges::binary_search(inodes, directory)) delegates.insert(session);
-    return true;
   };
-  RETURN_IF_ERROR(view.Scan(schema::kDelegationPrefix, schema::kDelegationPrefix, add));
+  RETURN_IF_ERROR(ForEachRawRow(view, schema::kDelegationPrefix, add));
   return delegates;
 }
 

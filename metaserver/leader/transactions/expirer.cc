@@ -153,10 +153,9 @@ Duration Expirer::CollectThaws(const ReadView& view, Batches& batches) {
     const bool is_due = freeze && now - since >= wait;
     if (is_due) Add({v1::TIMER_THAW, InodeOfTimer(key)}, key, batches);
     pause = std::min(pause, now - since < wait ? since + wait - now : kPauseAfterFailedBatch);
-    return true;
   };
   const std::string prefix = TimersOfKind(v1::TIMER_THAW);
-  if (!view.Scan(prefix, prefix, collect).ok()) return kPauseAfterFailedBatch;
+  if (!ForEachRawRow(view, prefix, collect).ok()) return kPauseAfterFailedBatch;
   thaws_ = std::move(thaws);
   if (thaws_.empty()) earliest = kNoTimer;
   return pause;

@@ -32,8 +32,7 @@ bool IsCollectorBusy(const ReadView& view) {
   bool has_any = false;
   int seen = 0;
   const auto note = [&](std::string_view key, std::string_view) {
-    has_any = !AwaitsFreeze(
-        view, InodeId(schema::KeyNumber(key.substr(schema::kLayerMarkPrefix.size()))));
+    has_any = !AwaitsFreeze(view, schema::KeyInode(key));
     return !has_any && ++seen < kMaxMarksExamined;
   };
   return !view.Scan(schema::kLayerMarkPrefix, schema::kLayerMarkPrefix, note).ok() || has_any;

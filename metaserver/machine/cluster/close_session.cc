@@ -15,12 +15,7 @@ namespace cairn {
 namespace {
 
 Status ReleaseOrphans(SessionId session, MetadataTransaction& txn) {
-  std::vector<InodeId> orphans;
-  RETURN_IF_ERROR(txn.Scan(schema::kOrphanPrefix, schema::kOrphanPrefix,
-                           [&](std::string_view key, std::string_view) {
-                             orphans.emplace_back(schema::KeyNumber(key.substr(1)));
-                             return true;
-                           }));
+  ASSIGN_OR_RETURN(const auto orphans, LoadKeys(txn, schema::kOrphanPrefix, schema::KeyInode));
   for (InodeId orphan : orphans) RETURN_IF_ERROR(ReleaseHolder(orphan, session, txn));
   return OkStatus();
 }
@@ -28,14 +23,12 @@ Status ReleaseOrphans(SessionId session, MetadataTransaction& txn) {
 // The files it was writing.
 Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransaction& txn) {
   std::vector<InodeId> written;
-  RETURN_IF_ERROR(ScanRows<v1::ExtendRecord>(
-      txn, schema::kExtendPrefix, schema::kExtendPrefix,
-      [&](std::string_view key, const v1::ExtendRecord& record) {
+  RETURN_IF_ERROR(ForEachRow<v1::ExtendRecord>(
+      txn, schema::kExtendPrefix, [&](std::string_view key, const v1::ExtendRecord& record) {
         const auto& sessions = record.sessions();
         if (std::find(sessions.begin(), sessions.end(), session.value) != sessions.end()) {
           written.emplace_back(schema::KeyNumber(key.substr(1)));
         }
-        return true;
       }));
   return written;
 }
@@ -57,17 +50,6 @@ Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn
     if (cut.value_or(false) || has_tags) txn.StoreInode(*inode);
     txn.NoteEvent(v1::CHANGE_ABANDONED, *inode);
   }
-  return OkStatus();
-}
-
-Status EraseReplies(SessionId session, MetadataTransaction& txn) {
-  std::vector<std::string> keys;
-  const std::string prefix = schema::ReplyPrefix(session);
-  RETURN_IF_ERROR(txn.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
-    keys.emplace_back(key);
-    return true;
-  }));
-  for (std::string& key : keys) txn.Erase(std::move(key));
   return OkStatus();
 }
 
@@ -111,7 +93,7 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   txn.Erase(schema::ClientKey(session->client_id()));
   ASSIGN_OR_RETURN(const std::vector<InodeId> written, WrittenBy(id, txn));
   if (command.close_session().fence()) ShutOut(*session, written, command.time(), txn);
-  RETURN_IF_ERROR(EraseReplies(id, txn));
+  RETURN_IF_ERROR(txn.EraseAll(schema::ReplyPrefix(id)));
   RETURN_IF_ERROR(EraseDelegation(id, txn));
   RETURN_IF_ERROR(EraseAllowances(id, txn));
   RETURN_IF_ERROR(CutItsFiles(written, txn));

@@ -79,14 +79,7 @@ Status ApplyQueuedChange(SessionId session, const v1::QueuedChange& change, v1::
 }  // namespace
 
 Status EraseDelegation(SessionId session, MetadataTransaction& txn) {
-  std::vector<std::string> keys;
-  const std::string prefix = schema::DelegationPrefix(session);
-  RETURN_IF_ERROR(txn.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
-    keys.emplace_back(key);
-    return true;
-  }));
-  for (std::string& key : keys) txn.Erase(std::move(key));
-  return OkStatus();
+  return txn.EraseAll(schema::DelegationPrefix(session));
 }
 
 Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransaction& txn) {

@@ -31,7 +31,7 @@ void CountRows(std::string_view kind, const CountedRows& rows, MetadataTransacti
   v1::DentryRecord entry;
   v1::InodeRecord inode;
   for (const auto& [key, value] : rows) {
-    const InodeId id(schema::KeyNumber(key.substr(1)));
+    const InodeId id = schema::KeyInode(key);
     if (kind == schema::kDentryPrefix) {
       if (entry.ParseFromString(value)) AdoptName(id, entry, txn);
     } else if (kind == schema::kInodePrefix) {

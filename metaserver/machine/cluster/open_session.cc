@@ -26,8 +26,7 @@ Status CheckCount(const v1::OpenSessionCommand& open, const MetadataTransaction&
   if (!open.has_user()) return OkStatus();
   int count = 0;
   RETURN_IF_ERROR(ScanRows<v1::SessionRecord>(
-      txn, schema::kSessionPrefix, schema::kSessionPrefix,
-      [&](std::string_view, const v1::SessionRecord& session) {
+      txn, schema::kSessionPrefix, [&](std::string_view, const v1::SessionRecord& session) {
         count += session.has_user() && session.user() == open.user() ? 1 : 0;
         return count < kMaxSessionsOfUser;
       }));

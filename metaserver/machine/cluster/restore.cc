@@ -201,21 +201,14 @@ Status ReconcileRestore(const v1::RestoreCommand::Reconcile& reconcile, Metadata
 
 // Does for the old cluster's mounts what the end of a session does for one.
 Status ReleaseOldSessions(MetadataTransaction& txn) {
-  std::vector<InodeId> written;
-  RETURN_IF_ERROR(txn.Scan(schema::kExtendPrefix, schema::kExtendPrefix,
-                           [&](std::string_view key, std::string_view) {
-                             written.emplace_back(schema::KeyNumber(key.substr(1)));
-                             return true;
-                           }));
+  ASSIGN_OR_RETURN(const auto written, LoadKeys(txn, schema::kExtendPrefix, schema::KeyInode));
   for (const InodeId inode : written) RETURN_IF_ERROR(CutRestoredFile(inode, txn));
   std::vector<std::pair<InodeId, SessionId>> held;
   const auto collect = [&](std::string_view key, const v1::OrphanRecord& orphan) {
-    const InodeId inode(schema::KeyNumber(key.substr(1)));
+    const InodeId inode = schema::KeyInode(key);
     for (const uint64_t holder : orphan.holders()) held.emplace_back(inode, SessionId(holder));
-    return true;
   };
-  RETURN_IF_ERROR(
-      ScanRows<v1::OrphanRecord>(txn, schema::kOrphanPrefix, schema::kOrphanPrefix, collect));
+  RETURN_IF_ERROR(ForEachRow<v1::OrphanRecord>(txn, schema::kOrphanPrefix, collect));
   for (const auto& [inode, session] : held) RETURN_IF_ERROR(ReleaseHolder(inode, session, txn));
   return OkStatus();
 }
@@ -223,11 +216,10 @@ Status ReleaseOldSessions(MetadataTransaction& txn) {
 // A backup has no locks, so ephemeral files go and jobs that were taken come again.
 Status EndOldLocks(MetadataTransaction& txn) {
   const auto note = [&](std::string_view key, const auto& record) {
-    if (record.lock_index() != 0) txn.NoteLocks(InodeId(schema::KeyNumber(key.substr(1))));
-    return true;
+    if (record.lock_index() != 0) txn.NoteLocks(schema::KeyInode(key));
   };
-  RETURN_IF_ERROR(ScanRows<v1::LifeRecord>(txn, schema::kLifePrefix, schema::kLifePrefix, note));
-  return ScanRows<v1::JobRecord>(txn, schema::kJobPrefix, schema::kJobPrefix, note);
+  RETURN_IF_ERROR(ForEachRow<v1::LifeRecord>(txn, schema::kLifePrefix, note));
+  return ForEachRow<v1::JobRecord>(txn, schema::kJobPrefix, note);
 }
 
 Status FinishRestore(const v1::Command& command, MetadataTransaction& txn) {

@@ -9,13 +9,8 @@ namespace cairn {
 
 Result<v1::Outcome> StartScrub(const v1::Command& command, MetadataTransaction& txn) {
   const uint32_t wanted = command.start_scrub().server();
-  std::vector<v1::ServerRecord> servers;
-  RETURN_IF_ERROR(ScanRows<v1::ServerRecord>(
-      txn, schema::kServerPrefix, schema::kServerPrefix,
-      [&](std::string_view, v1::ServerRecord server) {
-        if (wanted == 0 || server.id() == wanted) servers.push_back(std::move(server));
-        return true;
-      }));
+  ASSIGN_OR_RETURN(auto servers, LoadRows<v1::ServerRecord>(txn, schema::kServerPrefix));
+  std::erase_if(servers, [&](const auto& server) { return wanted != 0 && server.id() != wanted; });
   if (servers.empty() && wanted != 0) {
     return Fail(ErrorCode::kNotFound, "server {} does not exist", wanted);
   }

@@ -39,7 +39,7 @@ Result<v1::ListFrozenTreesResponse> ListFrozenTrees(const ReadView& view,
   if (containing.empty() && request.only_containing()) return response;
   int seen = 0;
   const auto add = [&](std::string_view key, const v1::FreezeRecord& freeze) {
-    const InodeId top(schema::KeyNumber(key.substr(1)));
+    const InodeId top = schema::KeyInode(key);
     if (seen++ == kFreezesPerPage) {
       response.set_next(top.value);
       return false;

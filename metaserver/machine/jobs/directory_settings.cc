@@ -29,38 +29,28 @@ Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, const v1::Tr
   std::vector<std::string_view> prefixes{schema::kSchedulePrefix, schema::kSnapshotPrefix};
   if (with_copyable) prefixes.insert(prefixes.end(), {schema::kQueuePrefix, schema::kFreezePrefix});
   for (const std::string_view prefix : prefixes) {
-    RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, auto) {
-      found.emplace(schema::KeyNumber(key.substr(1)));
-      return true;
-    }));
+    ASSIGN_OR_RETURN(const auto directories, LoadKeys(view, prefix, schema::KeyInode));
+    found.insert(directories.begin(), directories.end());
   }
-  RETURN_IF_ERROR(
-      view.Scan(schema::kQuotaPrefix, schema::kQuotaPrefix, [&](std::string_view key, auto) {
-        const QuotaId quota{schema::KeyNumber(key.substr(1))};
-        if (with_copyable && quota.kind() == QuotaId::Kind::kDirectory) found.emplace(quota.id());
-        return true;
-      }));
+  RETURN_IF_ERROR(ForEachRawRow(view, schema::kQuotaPrefix, [&](std::string_view key, auto) {
+    const QuotaId quota{schema::KeyNumber(key.substr(1))};
+    if (with_copyable && quota.kind() == QuotaId::Kind::kDirectory) found.emplace(quota.id());
+  }));
   const auto add_export = [&](std::string_view, const v1::Export& rule) {
     found.emplace(rule.inode());
-    return true;
   };
-  RETURN_IF_ERROR(
-      ScanRows<v1::Export>(view, schema::kExportPrefix, schema::kExportPrefix, add_export));
+  RETURN_IF_ERROR(ForEachRow<v1::Export>(view, schema::kExportPrefix, add_export));
   const auto add_life = [&](std::string_view, const v1::LifeRecord& life) {
     if (life.lock_index() != 0) found.emplace(life.directory());
-    return true;
   };
-  RETURN_IF_ERROR(
-      ScanRows<v1::LifeRecord>(view, schema::kLifePrefix, schema::kLifePrefix, add_life));
+  RETURN_IF_ERROR(ForEachRow<v1::LifeRecord>(view, schema::kLifePrefix, add_life));
   if (!with_copyable) return found;
-  RETURN_IF_ERROR(
-      view.Scan(schema::kLockPrefix, schema::kLockPrefix, [&](std::string_view key, auto) {
-        const InodeId file(schema::KeyNumber(key.substr(1)));
-        const v1::InodeRecord record = LoadInode(view, file).value_or(v1::InodeRecord());
-        if (record.attributes().links() > 0 && IsHeldLockFile(view, file))
-          found.emplace(record.parent());
-        return true;
-      }));
+  RETURN_IF_ERROR(ForEachRawRow(view, schema::kLockPrefix, [&](std::string_view key, auto) {
+    const InodeId file = schema::KeyInode(key);
+    const v1::InodeRecord record = LoadInode(view, file).value_or(v1::InodeRecord());
+    if (record.attributes().links() > 0 && IsHeldLockFile(view, file))
+      found.emplace(record.parent());
+  }));
   return found;
 }
 
@@ -167,13 +157,9 @@ Status SucceedRemoved(const v1::InodeRecord& restored, InodeId directory, const 
 
 Status RebindRemovedExports(MetadataTransaction& txn) {
   if (txn.state().export_count() == 0) return OkStatus();
-  std::vector<v1::Export> removed;
-  const auto add = [&](std::string_view, v1::Export rule) {
-    if (!LoadDirectory(txn, InodeId(rule.inode()))) removed.push_back(std::move(rule));
-    return true;
-  };
-  RETURN_IF_ERROR(ScanRows<v1::Export>(txn, schema::kExportPrefix, schema::kExportPrefix, add));
-  for (v1::Export& rule : removed) {
+  ASSIGN_OR_RETURN(auto rules, LoadRows<v1::Export>(txn, schema::kExportPrefix));
+  for (v1::Export& rule : rules) {
+    if (LoadDirectory(txn, InodeId(rule.inode()))) continue;
     const InodeId id = FindInode(txn, InodeId(), rule.path()).value_or(InodeId());
     const Result<v1::InodeRecord> directory = LoadDirectory(txn, id);
     if (!directory || std::ranges::count(directory->former_inodes(), rule.inode()) == 0) continue;

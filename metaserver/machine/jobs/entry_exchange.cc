@@ -27,14 +27,8 @@ namespace cairn {
 namespace {
 
 Result<std::vector<v1::XattrRecord>> LoadAllXattrs(const ReadView& view, const v1::Attributes& of) {
-  std::vector<v1::XattrRecord> xattrs;
-  if (of.xattrs() == 0) return xattrs;
-  const std::string prefix = schema::XattrPrefix(InodeId(of.inode()));
-  RETURN_IF_ERROR(ScanRows<v1::XattrRecord>(view, prefix, prefix, [&](auto, v1::XattrRecord row) {
-    xattrs.push_back(std::move(row));
-    return true;
-  }));
-  return xattrs;
+  if (of.xattrs() == 0) return std::vector<v1::XattrRecord>();
+  return LoadRows<v1::XattrRecord>(view, schema::XattrPrefix(InodeId(of.inode())));
 }
 
 Status RestoreAttributes(const v1::Attributes& from, v1::Attributes& to, MetadataTransaction& txn) {

@@ -60,11 +60,8 @@ Status MoveEntriesAside(const v1::InodeRecord& directory, const v1::Time& now,
 
 // A file that can be seen must have no hidden name, unless the steps are recalled.
 Result<bool> MayAppearInParts(const v1::TreeJobRecord& job, const ReadView& view) {
-  bool may = !job.order().replaces();
-  const std::string prefix = schema::LinkedCopyPrefix(job.id());
-  RETURN_IF_ERROR(
-      view.Scan(prefix, prefix, [&](std::string_view, std::string_view) { return may = false; }));
-  return may;
+  ASSIGN_OR_RETURN(const bool has_links, HasRows(view, schema::LinkedCopyPrefix(job.id())));
+  return !job.order().replaces() && !has_links;
 }
 
 Status ShowEntries(const v1::Time& now, v1::TreeJobRecord& job, MetadataTransaction& txn) {

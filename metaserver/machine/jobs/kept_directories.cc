@@ -143,14 +143,7 @@ class PlainDirectories {
   }
 
   Result<std::vector<v1::DentryRecord>> List(uint64_t directory) const {
-    std::vector<v1::DentryRecord> entries;
-    const std::string prefix = schema::DentryPrefix(InodeId(directory));
-    RETURN_IF_ERROR(
-        ScanRows<v1::DentryRecord>(txn_, prefix, prefix, [&](auto, v1::DentryRecord entry) {
-          entries.push_back(std::move(entry));
-          return entries.size() < left_;
-        }));
-    return entries;
+    return LoadRows<v1::DentryRecord>(txn_, schema::DentryPrefix(InodeId(directory)), left_);
   }
 
   bool IsFrozenFile(const v1::DentryRecord& entry) const {

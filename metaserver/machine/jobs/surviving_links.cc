@@ -45,7 +45,7 @@ bool IsInExportOf(const v1::TreeJobOrder& order, InodeId file, const ReadView& v
     if (rule.serial() == order.export_serial()) top = InodeId(rule.inode());
     return top == InodeId();
   };
-  return ScanRows<v1::Export>(view, schema::kExportPrefix, schema::kExportPrefix, find).ok() &&
+  return ScanRows<v1::Export>(view, schema::kExportPrefix, find).ok() &&
          LiesInTree(view, file, top).value_or(false);
 }
 

@@ -52,11 +52,9 @@ Result<InodeToRestore> LoadInodeToRestore(const ReadView& view, const v1::TrashE
   found.is_live = true;
   *found.kept.mutable_inode() = *std::move(live);
   if (found.kept.inode().attributes().xattrs() == 0) return found;
-  const std::string prefix = schema::XattrPrefix(inode);
-  RETURN_IF_ERROR(ScanRows<v1::XattrRecord>(view, prefix, prefix, [&](auto, v1::XattrRecord row) {
-    *found.kept.add_xattrs() = std::move(row);
-    return true;
-  }));
+  RETURN_IF_ERROR(ForEachRow<v1::XattrRecord>(
+      view, schema::XattrPrefix(inode),
+      [&](auto, v1::XattrRecord row) { *found.kept.add_xattrs() = std::move(row); }));
   return found;
 }
 

@@ -134,12 +134,7 @@ class InodeSource final : public TreeSource {
     if (IsDirectory(entry.inode)) entry.place = schema::NumberValue(inode.value);
     if (IsDirectory(entry.inode) && order_.relinks()) RETURN_IF_ERROR(AddSettings(inode, entry));
     if (entry.inode.attributes().xattrs() == 0) return entry;
-    const auto add = [&](std::string_view, v1::XattrRecord xattr) {
-      entry.xattrs.push_back(std::move(xattr));
-      return true;
-    };
-    const std::string prefix = schema::XattrPrefix(inode);
-    RETURN_IF_ERROR(ScanRows<v1::XattrRecord>(view_, prefix, prefix, add));
+    ASSIGN_OR_RETURN(entry.xattrs, LoadRows<v1::XattrRecord>(view_, schema::XattrPrefix(inode)));
     return entry;
   }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "metaserver/machine/rows/replies.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 
@@ -35,9 +36,8 @@ std::vector<InodeId> Unique(std::vector<InodeId> inodes) {
 Result<std::vector<InodeId>> FilesBelow(const std::string& prefix, bool awaited,
                                         const MetadataTransaction& txn) {
   std::vector<InodeId> inodes;
-  RETURN_IF_ERROR(txn.Scan(prefix, prefix, [&](std::string_view key, std::string_view value) {
+  RETURN_IF_ERROR(ForEachRawRow(txn, prefix, [&](std::string_view key, std::string_view value) {
     if (!awaited || schema::KeyNumber(value) != 0) inodes.push_back(schema::LockedInode(key));
-    return true;
   }));
   return Unique(std::move(inodes));
 }

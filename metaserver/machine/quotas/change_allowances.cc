@@ -114,9 +114,8 @@ Status EraseAllowances(SessionId session, MetadataTransaction& txn) {
   const std::string prefix = schema::AllowancePrefix(session);
   const auto add = [&](std::string_view key, const v1::AllowanceRecord& record) {
     allowances.emplace_back(QuotaId{schema::KeyNumber(key.substr(prefix.size()))}, HeldIn(record));
-    return true;
   };
-  RETURN_IF_ERROR(ScanRows<v1::AllowanceRecord>(txn, prefix, prefix, add));
+  RETURN_IF_ERROR(ForEachRow<v1::AllowanceRecord>(txn, prefix, add));
   for (const auto& [quota, held] : allowances) {
     RETURN_IF_ERROR(StoreAllowance(session, quota, held, {}, txn));
   }

@@ -73,14 +73,13 @@ std::string NameWithinExports(const ReadView& view, QuotaId quota) {
   std::set<InodeId> exported;
   const auto add = [&](std::string_view, const v1::Export& rule) {
     exported.emplace(rule.inode());
-    return true;
   };
   const auto is_below_quota = [&](InodeId top) {
     const auto above = FindQuotasAbove(view, top);
     return top.value != quota.id() &&
            (!above || std::ranges::count(*above, quota, &QuotaAbove::quota) > 0);
   };
-  if (!ScanRows<v1::Export>(view, schema::kExportPrefix, schema::kExportPrefix, add).ok() ||
+  if (!ForEachRow<v1::Export>(view, schema::kExportPrefix, add).ok() ||
       std::ranges::any_of(exported, is_below_quota)) {
     return "a parent directory";
   }

@@ -18,7 +18,7 @@ std::string LayerUserKey(InodeId layer, const LayerUser& user) {
 }
 
 std::pair<InodeId, LayerUser> ParseLayerUserKey(std::string_view key) {
-  const InodeId layer(schema::KeyNumber(key.substr(1)));
+  const InodeId layer = schema::KeyInode(key);
   key.remove_prefix(1 + sizeof(uint64_t));
   return {layer,
           {static_cast<LayerUser::Kind>(schema::KeyNumber(key) >> 32),

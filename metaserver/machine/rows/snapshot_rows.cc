@@ -28,13 +28,7 @@ Result<std::optional<v1::SnapshotRow>> FindSnapshotOfSlot(const ReadView& view, 
 }
 
 Result<std::vector<v1::SnapshotRow>> FindSnapshots(const ReadView& view, InodeId directory) {
-  std::vector<v1::SnapshotRow> snapshots;
-  const std::string prefix = schema::SnapshotPrefix(directory);
-  RETURN_IF_ERROR(ScanRows<v1::SnapshotRow>(view, prefix, prefix, [&](auto, v1::SnapshotRow row) {
-    snapshots.push_back(std::move(row));
-    return true;
-  }));
-  return snapshots;
+  return LoadRows<v1::SnapshotRow>(view, schema::SnapshotPrefix(directory));
 }
 
 Result<std::vector<v1::SnapshotRow>> FindUnsettledSnapshots(const ReadView& view, size_t most) {

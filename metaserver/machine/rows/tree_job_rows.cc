@@ -21,13 +21,7 @@ Result<v1::TreeJobRecord> LoadTreeJob(const ReadView& view, uint64_t id) {
 }
 
 Result<std::vector<v1::TreeJobRecord>> FindTreeJobs(const ReadView& view) {
-  std::vector<v1::TreeJobRecord> jobs;
-  const auto add = [&](std::string_view, v1::TreeJobRecord job) {
-    jobs.push_back(std::move(job));
-    return true;
-  };
-  RETURN_IF_ERROR(ScanRows<v1::TreeJobRecord>(view, schema::kTreeJobSlotPrefix,
-                                              schema::kTreeJobSlotPrefix, add));
+  ASSIGN_OR_RETURN(auto jobs, LoadRows<v1::TreeJobRecord>(view, schema::kTreeJobSlotPrefix));
   std::ranges::sort(jobs, {}, &v1::TreeJobRecord::id);
   return jobs;
 }

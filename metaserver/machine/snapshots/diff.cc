@@ -135,11 +135,9 @@ class Differ {
   Result<std::string> XattrsOf(const v1::InodeRecord& inode) const {
     std::string all;
     if (inode.attributes().xattrs() == 0) return all;
-    const std::string prefix = schema::XattrPrefix(InodeId(inode.attributes().inode()));
-    RETURN_IF_ERROR(view_.Scan(prefix, prefix, [&](std::string_view, std::string_view row) {
-      all.append(row);
-      return true;
-    }));
+    RETURN_IF_ERROR(
+        ForEachRawRow(view_, schema::XattrPrefix(InodeId(inode.attributes().inode())),
+                      [&](std::string_view, std::string_view row) { all.append(row); }));
     return all;
   }
 

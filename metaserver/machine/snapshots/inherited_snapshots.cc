@@ -22,7 +22,7 @@ constexpr size_t kBytesBeforeName = kDirectoryKeyBytes + sizeof(uint64_t);
 
 InodeId DirectoryInKey(std::string_view key) {
   const bool is_name = key.size() >= kDirectoryKeyBytes && key.starts_with(schema::kDentryPrefix);
-  return is_name ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
+  return is_name ? schema::KeyInode(key) : InodeId();
 }
 
 std::string InheritedEntry(InodeId directory, std::string_view name) {

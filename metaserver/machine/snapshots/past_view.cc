@@ -29,7 +29,7 @@ InodeId OwnerInKey(std::string_view key) {
   const bool has_owner = key.size() >= kOwnerEnd && (key.starts_with(schema::kInodePrefix) ||
                                                      key.starts_with(schema::kDentryPrefix) ||
                                                      key.starts_with(schema::kXattrPrefix));
-  return has_owner ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
+  return has_owner ? schema::KeyInode(key) : InodeId();
 }
 
 std::string WithOwner(std::string_view key, InodeId owner) {
@@ -119,11 +119,9 @@ Result<SortedRows> FindPastXattrs(const ReadView& live, const v1::SnapshotRow& s
     rows[schema::XattrKey(inode, xattr.name())] = xattr.SerializeAsString();
   }
   if (!past->is_live || past->row.inode().attributes().xattrs() == 0) return rows;
-  const std::string prefix = schema::XattrPrefix(LiveInodeOf(inode));
-  RETURN_IF_ERROR(live.Scan(prefix, prefix, [&](std::string_view key, std::string_view value) {
-    rows[WithOwner(key, inode)] = value;
-    return true;
-  }));
+  RETURN_IF_ERROR(ForEachRawRow(
+      live, schema::XattrPrefix(LiveInodeOf(inode)),
+      [&](std::string_view key, std::string_view value) { rows[WithOwner(key, inode)] = value; }));
   return rows;
 }
 

@@ -13,6 +13,7 @@
 #include "metaserver/machine/snapshots/kept_settings.h"
 #include "metaserver/machine/transactions/lives.h"
 #include "namespace/rows/ancestor_walk.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 namespace {
@@ -27,9 +28,8 @@ Status AddFormerXattrs(const ReadView& view, InodeId inode, const RowObserver::F
                        v1::SavedRow& row) {
   const std::string prefix = schema::XattrPrefix(inode);
   RowObserver::FormerXattrs rows;
-  RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view key, std::string_view value) {
+  RETURN_IF_ERROR(ForEachRawRow(view, prefix, [&](std::string_view key, std::string_view value) {
     rows.emplace(key, value);
-    return true;
   }));
   for (const auto& [key, value] : former) {
     if (key.starts_with(prefix) && !SnapshotBugIs(SnapshotBug::kSavesNewXattrs)) rows[key] = value;

@@ -11,6 +11,7 @@
 #include "metaserver/machine/rows/snapshot_bug.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/usage/readiness.h"
+#include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn {
@@ -223,17 +224,11 @@ Status RunStepOfSnapshot(const SnapshotStep& step, MetadataTransaction& txn) {
 // These rows are few, whatever the size of the tree.
 Result<std::vector<InodeId>> FindBusyInodes(const ReadView& view, InodeId directory) {
   std::vector<InodeId> delegated;
-  std::vector<InodeId> written;
-  RETURN_IF_ERROR(view.Scan(schema::kDelegationPrefix, schema::kDelegationPrefix,
-                            [&](std::string_view key, std::string_view) {
-                              delegated.push_back(schema::ParseDelegationKey(key).second);
-                              return true;
-                            }));
-  RETURN_IF_ERROR(view.Scan(schema::kExtendPrefix, schema::kExtendPrefix,
-                            [&](std::string_view key, std::string_view) {
-                              written.emplace_back(schema::KeyNumber(key.substr(1)));
-                              return true;
-                            }));
+  const auto add = [&](std::string_view key, auto) {
+    delegated.push_back(schema::ParseDelegationKey(key).second);
+  };
+  RETURN_IF_ERROR(ForEachRawRow(view, schema::kDelegationPrefix, add));
+  ASSIGN_OR_RETURN(const auto written, LoadKeys(view, schema::kExtendPrefix, schema::KeyInode));
   for (const InodeId file : written) {
     ASSIGN_OR_RETURN(const bool has_writer, HasWriter(view, file));
     if (has_writer) delegated.push_back(file);

@@ -81,11 +81,12 @@ Result<std::vector<std::string>> TreeSide::FindPaths(const v1::InodeRecord& inod
   for (const InodeId directory : directories) {
     ASSIGN_OR_RETURN(const std::optional<std::string> prefix, FindPrefix(directory));
     if (!prefix) continue;
-    const std::string keys = schema::DentryPrefix(directory);
-    RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view_, keys, keys, [&](auto, const auto& entry) {
-      if (entry.inode() == inode.attributes().inode()) paths.push_back(*prefix + entry.name());
-      return paths.size() < inode.attributes().links();
-    }));
+    RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view_, schema::DentryPrefix(directory),
+                                               [&](auto, const auto& entry) {
+                                                 if (entry.inode() == inode.attributes().inode())
+                                                   paths.push_back(*prefix + entry.name());
+                                                 return paths.size() < inode.attributes().links();
+                                               }));
   }
   return paths;
 }

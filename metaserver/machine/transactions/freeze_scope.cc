@@ -38,7 +38,7 @@ class ForeignLinkSearch {
     while (!directories.empty() && rows > 0) {
       const std::string prefix = schema::DentryPrefix(directories.back());
       directories.pop_back();
-      RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view_, prefix, prefix, look));
+      RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view_, prefix, look));
       RETURN_IF_ERROR(found_);
     }
     return rows > 0;
@@ -47,7 +47,7 @@ class ForeignLinkSearch {
   Result<bool> ScanAllHardLinks(size_t rows) {
     InodeId last;
     const auto look = [&](std::string_view key, std::string_view) {
-      const InodeId inode(schema::KeyNumber(key.substr(1)));
+      const InodeId inode = schema::KeyInode(key);
       if (std::exchange(last, inode) != inode) Examine(inode);
       return --rows > 0 && found_.ok();
     };

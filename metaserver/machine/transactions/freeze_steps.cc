@@ -45,7 +45,6 @@ Result<UsedInodes> FindUsedInodes(const MetadataTransaction& txn) {
   UsedInodes used;
   const auto add_delegated = [&](std::string_view key, std::string_view) {
     used.delegated.push_back(schema::ParseDelegationKey(key).second);
-    return true;
   };
   const auto is_alive = [&](uint64_t session) {
     return txn.Get(schema::SessionKey(SessionId(session))).value_or(std::nullopt).has_value();
@@ -54,16 +53,13 @@ Result<UsedInodes> FindUsedInodes(const MetadataTransaction& txn) {
     if (std::ranges::any_of(writers.sessions(), is_alive)) {
       used.written.emplace_back(schema::KeyNumber(key.substr(1)));
     }
-    return true;
   };
   const auto add_fenced = [&](std::string_view, const v1::Fence& fence) {
     for (const uint64_t inode : fence.written()) used.fenced.emplace_back(inode);
-    return true;
   };
-  RETURN_IF_ERROR(txn.Scan(schema::kDelegationPrefix, schema::kDelegationPrefix, add_delegated));
-  RETURN_IF_ERROR(
-      ScanRows<v1::ExtendRecord>(txn, schema::kExtendPrefix, schema::kExtendPrefix, add_written));
-  RETURN_IF_ERROR(ScanRows<v1::Fence>(txn, schema::kFencePrefix, schema::kFencePrefix, add_fenced));
+  RETURN_IF_ERROR(ForEachRawRow(txn, schema::kDelegationPrefix, add_delegated));
+  RETURN_IF_ERROR(ForEachRow<v1::ExtendRecord>(txn, schema::kExtendPrefix, add_written));
+  RETURN_IF_ERROR(ForEachRow<v1::Fence>(txn, schema::kFencePrefix, add_fenced));
   return used;
 }
 

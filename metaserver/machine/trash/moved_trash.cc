@@ -48,10 +48,8 @@ void HideTrashOfMoved(const ReadView& view, InodeId old_parent, uint64_t last_en
     if (after.contains(rule.inode()) && !before.contains(rule.inode())) from_exports = last_entry;
     was_exported = was_exported || before.contains(rule.inode()) ||
                    LiesInTree(view, InodeId(rule.inode()), top).value_or(false);
-    return true;
   };
-  if (!ScanRows<v1::Export>(view, schema::kExportPrefix, schema::kExportPrefix, look).ok() ||
-      !was_exported)
+  if (!ForEachRow<v1::Export>(view, schema::kExportPrefix, look).ok() || !was_exported)
     from_exports = last_entry;
   moved.set_trash_hidden_from_exports(from_exports);
   moved.set_trash_hidden_from_others(from_others);

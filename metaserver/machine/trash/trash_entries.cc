@@ -166,12 +166,14 @@ uint64_t SetTrashClock(const v1::Time& now, MetadataTransaction& txn) {
 void KeepInodeInTrash(const v1::InodeRecord& stored, v1::InodeRecord* next, v1::TrashedInode& kept,
                       MetadataTransaction& txn) {
   if (stored.attributes().xattrs() > 0) {
-    const std::string prefix = schema::XattrPrefix(InodeId(stored.attributes().inode()));
     const auto add = [&](std::string_view, v1::XattrRecord row) {
       *kept.add_xattrs() = std::move(row);
       return static_cast<uint32_t>(kept.xattrs_size()) < stored.attributes().xattrs();
     };
-    if (!ScanRows<v1::XattrRecord>(txn, prefix, prefix, add).ok()) return;
+    if (!ScanRows<v1::XattrRecord>(txn, schema::XattrPrefix(InodeId(stored.attributes().inode())),
+                                   add)
+             .ok())
+      return;
   }
   const uint64_t disk_bytes = DiskBytesOnlyInTrash(stored, next, txn);
   Result<v1::InodeRecord> record = KeepBytes(stored, next, TrashAsUser(stored), txn);

@@ -36,8 +36,7 @@ class SumCheck {
       if (++count % kInodesPerProgress == 0 && goes_on) is_wanted = goes_on(count);
       return is_wanted;
     };
-    RETURN_IF_ERROR(
-        ScanRows<v1::InodeRecord>(view_, schema::kInodePrefix, schema::kInodePrefix, add));
+    RETURN_IF_ERROR(ScanRows<v1::InodeRecord>(view_, schema::kInodePrefix, add));
     if (!is_wanted) {
       return Status(ErrorCode::kCancelled, "verification of the usage totals was cancelled");
     }
@@ -48,7 +47,7 @@ class SumCheck {
   Status CompareTrees() {
     const auto compare = [&](std::string_view key, std::string_view row) {
       const InodeId directory(schema::KeyNumber(key.substr(1 + sizeof(uint64_t))));
-      const bool is_in_place = InodeId(schema::KeyNumber(key.substr(1))) == ParentOf(directory);
+      const bool is_in_place = schema::KeyInode(key) == ParentOf(directory);
       const Amount counted = is_in_place ? Take(counted_.directories, directory) : Amount();
       Compare(Parse(row), counted, [&] { return fmt::format("directory {}", directory); });
       return true;

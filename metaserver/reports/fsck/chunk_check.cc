@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/await.h"
+#include "common/backoff.h"
 #include "common/logging.h"
 #include "metaserver/machine/cluster/restore.h"
 #include "metaserver/reports/fsck/layer_check.h"
@@ -24,10 +25,6 @@ constexpr size_t kMostChunksListed = 200000;
 constexpr uint32_t kMostChunksOfServer = 4096;
 constexpr uint32_t kFewestChunksOfServer = 16;
 constexpr size_t kSentAtOnce = 64;
-
-Deadline Sooner(Deadline deadline, Duration time) {
-  return Deadline::After(std::min(deadline.Left(), time));
-}
 
 ChunkId EndOf(InodeId inode) {
   return {inode, UINT32_MAX};
@@ -154,7 +151,7 @@ Status ChunkCheck::ConfirmLeads(const Walk& walk) {
 }
 
 Result<ChunkCheck::Sight> ChunkCheck::See(const Walk& walk, const Load& load) {
-  const Deadline fresh_until = Sooner(walk.deadline, kReadIsFresh);
+  const Deadline fresh_until = Earlier(walk.deadline, kReadIsFresh);
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   const std::unique_ptr<ReadView> view = state_.View();
   ASSIGN_OR_RETURN(auto files, load(*view));
@@ -175,7 +172,7 @@ Result<std::map<ChunkSuspicion, uint64_t>> ChunkCheck::Confirm(Walk& walk, const
     if (record != nullptr) servers[suspicion.server] = *record;
   }
   StoredListings again = FetchStored(inspector_, servers, range.after, range.upto,
-                                     kMostChunksOfServer, Sooner(walk.deadline, kListTime));
+                                     kMostChunksOfServer, Earlier(walk.deadline, kListTime));
   walk.silent.insert(again.silent.begin(), again.silent.end());
   Trim(range, inodes, again.chunks);
   ASSIGN_OR_RETURN(sight, See(walk, [&](const ReadView& view) { return LoadFiles(view, inodes); }));
@@ -266,7 +263,7 @@ Status ChunkCheck::CheckRange(Walk& walk) {
       std::clamp<size_t>(kMostChunksListed / std::max<size_t>(1, servers.size()),
                          kFewestChunksOfServer, kMostChunksOfServer));
   StoredListings listed = FetchStored(inspector_, servers, walk.after, walk.after, limit,
-                                      Sooner(walk.deadline, kListTime));
+                                      Earlier(walk.deadline, kListTime));
   walk.silent.insert(listed.silent.begin(), listed.silent.end());
   ChunkRange range{walk.after, walk.last};
   for (const auto& [server, covered] : listed.covered) range.upto = std::min(range.upto, covered);

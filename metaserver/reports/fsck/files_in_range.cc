@@ -21,7 +21,7 @@ Status ScanNumberedRows(const ReadView& view, const std::string& first_key, Chun
   Status status;
   const auto visit = [&](std::string_view key, const Row& row) {
     // Whether there is such a number is for the key to say, whatever is in the row.
-    const InodeId number(schema::KeyNumber(key.substr(1)));
+    const InodeId number = schema::KeyInode(key);
     if (number > range.upto.inode) return false;
     if (rows++ >= limits.rows || runs >= limits.runs) {
       range.upto = {last, UINT32_MAX};

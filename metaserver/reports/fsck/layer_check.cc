@@ -41,7 +41,7 @@ class LayerCheck {
     Status status;
     const auto visit = [&](std::string_view key, std::string_view value) {
       if (!IsWholeKey(key)) return true;
-      const InodeId number(schema::KeyNumber(key.substr(1)));
+      const InodeId number = schema::KeyInode(key);
       if (number > last_) return false;
       const Result<bool> sound = is_sound(number, key, value);
       if (!sound.value_or(true)) broken_.insert(number);

@@ -37,7 +37,7 @@ Result<std::vector<v1::RoomUse::Part>> FindLargest(const ReadView& view, const s
     *part.mutable_sums() = std::move(sums);
     return true;
   };
-  RETURN_IF_ERROR(ScanRows<v1::Sums>(view, prefix, prefix, add));
+  RETURN_IF_ERROR(ScanRows<v1::Sums>(view, prefix, add));
   std::ranges::stable_sort(parts, std::greater(), [](const v1::RoomUse::Part& part) {
     return std::pair(part.sums().allocated_bytes(), part.sums().files());
   });

@@ -69,10 +69,8 @@ Status Timeline::ReplayEvents() {
     if (event.code() == kServerKeepsUpEvent) slow_.erase(event.subject());
     if (event.code() == kDiskFullEvent) full_[event.subject()] = 0;
     if (event.code() == kDiskHasRoomEvent) full_.erase(event.subject());
-    return true;
   };
-  return ScanRows<v1::EventRecord>(*state_.View(), schema::kEventPrefix, schema::kEventPrefix,
-                                   replay);
+  return ForEachRow<v1::EventRecord>(*state_.View(), schema::kEventPrefix, replay);
 }
 
 void Timeline::AddServerEvents(const MapSnapshot& map, v1::Command& command) {

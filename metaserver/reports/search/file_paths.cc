@@ -55,8 +55,7 @@ void PathFinder::Search(std::set<InodeId> wanted) {
 }
 
 void PathFinder::SearchIn(InodeId directory, std::set<InodeId> wanted) {
-  const std::string prefix = schema::DentryPrefix(directory);
-  (void)ScanRows<v1::DentryRecord>(view_, prefix, prefix,
+  (void)ScanRows<v1::DentryRecord>(view_, schema::DentryPrefix(directory),
                                    [&](std::string_view, const v1::DentryRecord& entry) {
                                      if (wanted.empty() || left_ == 0) return false;
                                      --left_;

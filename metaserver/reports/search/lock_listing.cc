@@ -87,22 +87,18 @@ Result<v1::ListLocksResponse> ListLocks(const ReadView& view, const v1::ListLock
     return listing.Take();
   }
   RETURN_IF_ERROR(ScanRows<v1::LockRecord>(
-      view, schema::kLockPrefix, schema::kLockPrefix,
-      [&listing](std::string_view key, const v1::LockRecord& record) {
-        return listing.Add(InodeId(schema::KeyNumber(key.substr(1))), record);
+      view, schema::kLockPrefix, [&listing](std::string_view key, const v1::LockRecord& record) {
+        return listing.Add(schema::KeyInode(key), record);
       }));
   return listing.Take();
 }
 
 Result<std::map<SessionId, uint64_t>> CountLocks(const ReadView& view) {
   std::map<SessionId, uint64_t> counts;
-  RETURN_IF_ERROR(
-      ScanRows<v1::LockRecord>(view, schema::kLockPrefix, schema::kLockPrefix,
-                               [&counts](std::string_view, const v1::LockRecord& record) {
-                                 for (const v1::LockEntry& lock : record.held())
-                                   ++counts[SessionId(lock.session())];
-                                 return true;
-                               }));
+  RETURN_IF_ERROR(ForEachRow<v1::LockRecord>(
+      view, schema::kLockPrefix, [&counts](std::string_view, const v1::LockRecord& record) {
+        for (const v1::LockEntry& lock : record.held()) ++counts[SessionId(lock.session())];
+      }));
   return counts;
 }
 
