@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/cluster_version.h"
+#include "metaserver/api/admin/handlers.h"
 #include "metaserver/leader/accounting/accounting_task.h"
 #include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/usage/readiness.h"
@@ -16,12 +17,6 @@ namespace {
 constexpr uint64_t kMostFeedBytes = uint64_t{64} << 30;
 // A check that nobody asks about is given up.
 constexpr Duration kCheckPatience = std::chrono::seconds(60);
-
-v1::Command BooksCommand(v1::KeepBooksCommand keep) {
-  v1::Command command;
-  *command.mutable_keep_books() = std::move(keep);
-  return command;
-}
 
 }  // namespace
 
@@ -62,12 +57,9 @@ void BooksAdmin::SetFeed(const SetFeedCall& call) {
         "invalid change feed size of {} bytes: must be between 1 MiB and 64 GiB", limit));
   }
   if (const auto feed = DescribeFeed(); !feed) return call.Fail(feed.error());
-  v1::KeepBooksCommand keep;
-  keep.set_feed_limit(limit);
-  state_.Propose(BooksCommand(keep), [this, call](const Result<v1::Outcome>& outcome) {
-    const Status status = StatusOfOutcome(outcome);
-    status.ok() ? call.Finish(DescribeFeed()) : call.Fail(status);
-  });
+  v1::Command command;
+  command.mutable_keep_books()->set_feed_limit(limit);
+  ProposeFor(call, state_, command, [this, call](const auto&) { call.Finish(DescribeFeed()); });
 }
 
 // ---- The check of the sums ----
@@ -91,12 +83,9 @@ void BooksAdmin::Check(const CheckCall& call) {
   for (const std::string& example : (*result)->examples) response.add_examples(example);
   response.set_recounts(response.wrong_sums() > 0 && call.request().recount());
   if (!response.recounts()) return call.Reply(response);
-  v1::KeepBooksCommand keep;
-  keep.set_recount(true);
-  state_.Propose(BooksCommand(keep), [call, response](const Result<v1::Outcome>& outcome) {
-    const Status status = StatusOfOutcome(outcome);
-    status.ok() ? call.Reply(response) : call.Fail(status);
-  });
+  v1::Command command;
+  command.mutable_keep_books()->set_recount(true);
+  ProposeFor(call, state_, command, [call, response](const auto&) { call.Reply(response); });
 }
 
 void BooksAdmin::BeginCheck() {

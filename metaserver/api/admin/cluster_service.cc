@@ -4,6 +4,7 @@
 
 #include "cairn/v1/cluster.pb.h"
 #include "cairn/v1/methods.pb.h"
+#include "metaserver/api/admin/handlers.h"
 
 namespace cairn {
 namespace {
@@ -51,11 +52,9 @@ void RegisterClusterService(Dispatcher& dispatcher, Membership& membership,
                             GroupActivation& activation,
                             std::function<std::vector<v1::MetaserverMember>()> metaservers,
                             std::function<ServerId()> self) {
-  using JoinCall = Call<v1::JoinRequest, v1::JoinResponse>;
   dispatcher.Handle<v1::JoinRequest, v1::JoinResponse>(
-      v1::CLUSTER_JOIN, [&membership](JoinCall call) {
-        membership.Join(call.request(),
-                        [call](Result<v1::JoinResponse> result) { call.Finish(result); });
+      v1::CLUSTER_JOIN, [&membership](const auto& call) {
+        membership.Join(call.request(), [call](const auto& result) { call.Finish(result); });
       });
 
   RegisterHeartbeats(dispatcher, membership,
@@ -67,27 +66,20 @@ void RegisterClusterService(Dispatcher& dispatcher, Membership& membership,
                        response.set_leader(self().value);
                      });
 
-  using ReportCall = Call<v1::ReportMemberRequest, v1::ReportMemberResponse>;
   dispatcher.Handle<v1::ReportMemberRequest, v1::ReportMemberResponse>(
-      v1::CLUSTER_REPORT_MEMBER, [&membership](ReportCall call) {
-        const Status status = membership.ReportMember(call.request());
-        status.ok() ? call.Reply({}) : call.Fail(status);
+      v1::CLUSTER_REPORT_MEMBER, [&membership](const auto& call) {
+        ReplyWithStatus(call, membership.ReportMember(call.request()));
       });
 
-  using SyncedCall = Call<v1::MemberSyncedRequest, v1::MemberSyncedResponse>;
   dispatcher.Handle<v1::MemberSyncedRequest, v1::MemberSyncedResponse>(
-      v1::CLUSTER_MEMBER_SYNCED, [&membership](SyncedCall call) {
-        membership.MemberSynced(call.request(), [call](Result<v1::MemberSyncedResponse> result) {
-          call.Finish(result);
-        });
+      v1::CLUSTER_MEMBER_SYNCED, [&membership](const auto& call) {
+        membership.MemberSynced(call.request(),
+                                [call](const auto& result) { call.Finish(result); });
       });
 
-  using ActivateCall = Call<v1::ActivateGroupsRequest, v1::ActivateGroupsResponse>;
   dispatcher.Handle<v1::ActivateGroupsRequest, v1::ActivateGroupsResponse>(
-      v1::CLUSTER_ACTIVATE_GROUPS, [&activation](ActivateCall call) {
-        activation.Activate(call.request(), [call](Result<v1::ActivateGroupsResponse> result) {
-          call.Finish(result);
-        });
+      v1::CLUSTER_ACTIVATE_GROUPS, [&activation](const auto& call) {
+        activation.Activate(call.request(), [call](const auto& result) { call.Finish(result); });
       });
 }
 

@@ -7,6 +7,7 @@
 
 #include "cairn/v1/admin.pb.h"
 #include "common/logging.h"
+#include "metaserver/api/admin/handlers.h"
 #include "metaserver/leader/access/export_scope.h"
 #include "metaserver/reports/search/where.h"
 #include "metaserver/runtime/outcome.h"
@@ -87,19 +88,19 @@ void ServeSetExport(const ExportAdminParts& parts,
   if (!rule) return call.Fail(rule.error());
   v1::Command command;
   *command.mutable_set_export()->mutable_rule() = *rule;
-  parts.state->Propose(std::move(command), [parts, call, rule](const Result<v1::Outcome>& outcome) {
-    if (const Status status = StatusOfOutcome(outcome); !status.ok()) return call.Fail(status);
-    v1::SetExportResponse response;
-    *response.mutable_rule() = *rule;
-    response.mutable_rule()->set_serial(outcome->export_serial());
-    response.set_changed(outcome->changed());
-    response.set_first(outcome->exports_before() == 0);
-    if (outcome->changed()) {
-      LOG_INFO("export set name={} inode={} read_only={} squash={}", rule->name(), rule->inode(),
-               rule->read_only(), v1::SquashMode_Name(rule->squash()));
-    }
-    EndSessionsAndReply(parts, call, std::move(response));
-  });
+  ProposeFor(call, *parts.state, std::move(command),
+             [parts, call, rule](const v1::Outcome& outcome) {
+               v1::SetExportResponse response;
+               *response.mutable_rule() = *rule;
+               response.mutable_rule()->set_serial(outcome.export_serial());
+               response.set_changed(outcome.changed());
+               response.set_first(outcome.exports_before() == 0);
+               if (outcome.changed()) {
+                 LOG_INFO("export set name={} inode={} read_only={} squash={}", rule->name(),
+                          rule->inode(), rule->read_only(), v1::SquashMode_Name(rule->squash()));
+               }
+               EndSessionsAndReply(parts, call, std::move(response));
+             });
 }
 
 void ServeRemoveExport(const ExportAdminParts& parts,
@@ -110,28 +111,30 @@ void ServeRemoveExport(const ExportAdminParts& parts,
   v1::Command command;
   command.mutable_remove_export()->set_name(call.request().name());
   command.mutable_remove_export()->set_force(call.request().force());
-  parts.state->Propose(std::move(command), [parts, call](const Result<v1::Outcome>& outcome) {
-    if (const Status status = StatusOfOutcome(outcome); !status.ok()) return call.Fail(status);
+  ProposeFor(call, *parts.state, std::move(command), [parts, call](const v1::Outcome& outcome) {
     LOG_INFO("export removed name={}", call.request().name());
     v1::RemoveExportResponse response;
-    response.set_last(outcome->exports_before() == 1);
+    response.set_last(outcome.exports_before() == 1);
     EndSessionsAndReply(parts, call, std::move(response));
   });
 }
 
-Result<v1::ListExportsResponse> ListExports(const ReadView& view, const std::string& after) {
+Result<v1::ListExportsResponse> ListExports(const ExportAdminParts& parts,
+                                            const v1::ListExportsRequest& request) {
+  const std::unique_ptr<ReadView> view = parts.state->View();
   v1::ListExportsResponse response;
   const auto add = [&](std::string_view, v1::Export rule) {
-    if (rule.name() == after) return true;
+    if (rule.name() == request.after()) return true;
     response.set_more(response.exports_size() == kExportsPerPage);
     if (!response.more()) *response.add_exports()->mutable_rule() = std::move(rule);
     return !response.more();
   };
-  RETURN_IF_ERROR(ScanRows<v1::Export>(view, schema::kExportPrefix, schema::ExportKey(after), add));
+  RETURN_IF_ERROR(
+      ScanRows<v1::Export>(*view, schema::kExportPrefix, schema::ExportKey(request.after()), add));
   for (v1::ExportStatus& status : *response.mutable_exports()) {
     const InodeId inode(status.rule().inode());
-    ASSIGN_OR_RETURN(const auto row, view.Get(schema::InodeKey(inode)));
-    const Result<InodeId> at_path = FindInode(view, InodeId(0), status.rule().path());
+    ASSIGN_OR_RETURN(const auto row, view->Get(schema::InodeKey(inode)));
+    const Result<InodeId> at_path = FindInode(*view, InodeId(0), status.rule().path());
     const char* place = at_path && *at_path == inode ? "ok" : "moved";
     status.set_directory(row ? place : "removed");
   }
@@ -141,14 +144,9 @@ Result<v1::ListExportsResponse> ListExports(const ReadView& view, const std::str
 }  // namespace
 
 void RegisterExportAdmin(Dispatcher& dispatcher, const ExportAdminParts& parts) {
-  dispatcher.Handle<v1::SetExportRequest, v1::SetExportResponse>(
-      v1::ADMIN_SET_EXPORT, [parts](const auto& call) { ServeSetExport(parts, call); });
-  dispatcher.Handle<v1::RemoveExportRequest, v1::RemoveExportResponse>(
-      v1::ADMIN_REMOVE_EXPORT, [parts](const auto& call) { ServeRemoveExport(parts, call); });
-  dispatcher.Handle<v1::ListExportsRequest, v1::ListExportsResponse>(
-      v1::ADMIN_LIST_EXPORTS, [parts](const auto& call) {
-        call.Finish(ListExports(*parts.state->View(), call.request().after()));
-      });
+  AddHandler(dispatcher, v1::ADMIN_SET_EXPORT, parts, ServeSetExport);
+  AddHandler(dispatcher, v1::ADMIN_REMOVE_EXPORT, parts, ServeRemoveExport);
+  AddHandler(dispatcher, v1::ADMIN_LIST_EXPORTS, parts, ListExports);
 }
 
 }  // namespace cairn

@@ -7,6 +7,7 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
+#include "metaserver/api/admin/handlers.h"
 #include "metaserver/machine/apply/command_table.h"
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/reports/search/where.h"
@@ -61,16 +62,14 @@ Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
 void ProposeLayout(const LayoutAdminParts& parts, const v1::Command& command,
                    const LeaseTable::Change& change, const SetLayoutCall& call) {
   const v1::SetLayoutCommand& set = command.set_layout();
-  parts.state->Propose(command, [set, change, call](const Result<v1::Outcome>& outcome) {
-    const Status status = StatusOfOutcome(outcome);
-    if (!status.ok()) return call.Fail(status);
+  ProposeFor(call, *parts.state, command, [set, change, call](const v1::Outcome&) {
     LOG_INFO("layout set inode={} copies={} chunk_size={} inherit={}", set.inode(), set.copies(),
              set.chunk_size(), set.inherit());
     call.Reply({});
   });
 }
 
-void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
+void ServeSetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
   const Result<v1::Command> command = MakeCommand(parts, call.request());
   if (!command.has_value()) return call.Fail(command.error());
   parts.leases->BeginChange(SessionId(0), InodesChangedBy(*command),
@@ -82,8 +81,7 @@ void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
 }  // namespace
 
 void RegisterLayoutAdmin(Dispatcher& dispatcher, LayoutAdminParts parts) {
-  dispatcher.Handle<v1::SetLayoutRequest, v1::SetLayoutResponse>(
-      v1::ADMIN_SET_LAYOUT, [parts](const SetLayoutCall& call) { SetLayout(parts, call); });
+  AddHandler(dispatcher, v1::ADMIN_SET_LAYOUT, parts, ServeSetLayout);
 }
 
 }  // namespace cairn

@@ -6,6 +6,7 @@
 
 #include "common/cluster_version.h"
 #include "common/logging.h"
+#include "metaserver/api/admin/handlers.h"
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/find_inode.h"
@@ -109,11 +110,8 @@ Result<v1::ListQuotasResponse> ListQuotas(const QuotaAdminParts& parts,
 }  // namespace
 
 void RegisterQuotaAdmin(Dispatcher& dispatcher, QuotaAdminParts parts) {
-  dispatcher.Handle<v1::SetQuotaRequest, v1::SetQuotaResponse>(
-      v1::ADMIN_SET_QUOTA, [parts](const SetQuotaCall& call) { SetQuotaOf(parts, call); });
-  dispatcher.Handle<v1::ListQuotasRequest, v1::ListQuotasResponse>(
-      v1::ADMIN_LIST_QUOTAS,
-      [parts](const auto& call) { call.Finish(ListQuotas(parts, call.request())); });
+  AddHandler(dispatcher, v1::ADMIN_SET_QUOTA, parts, SetQuotaOf);
+  AddHandler(dispatcher, v1::ADMIN_LIST_QUOTAS, parts, ListQuotas);
 }
 
 }  // namespace cairn

@@ -4,6 +4,7 @@
 
 #include "common/cluster_version.h"
 #include "common/logging.h"
+#include "metaserver/api/admin/handlers.h"
 #include "metaserver/runtime/outcome.h"
 
 namespace cairn {
@@ -38,10 +39,9 @@ void ProposeVersion(ReplicatedState& state, Term term, const FinalizeCall& call)
   v1::Command command;
   command.set_only_in_term(term.value);
   command.mutable_raise_cluster_version()->set_version(kMaxClusterVersion);
-  state.Propose(std::move(command), [call](const Result<v1::Outcome>& outcome) {
-    if (const Status status = StatusOfOutcome(outcome); !status.ok()) return call.Fail(status);
+  ProposeFor(call, state, std::move(command), [call](const v1::Outcome& outcome) {
     LOG_INFO("upgrade finalized cluster_version={}", kMaxClusterVersion);
-    ReplyFinalized(call, outcome->previous_version());
+    ReplyFinalized(call, outcome.previous_version());
   });
 }
 
@@ -64,13 +64,10 @@ void FinalizeUpgrade(const UpgradeAdminParts& parts, const FinalizeCall& call) {
 }  // namespace
 
 void RegisterUpgradeAdmin(Dispatcher& dispatcher, UpgradeAdminParts parts) {
-  dispatcher.Handle<v1::FinalizeUpgradeRequest, v1::FinalizeUpgradeResponse>(
-      v1::ADMIN_FINALIZE_UPGRADE, [parts](const auto& call) { FinalizeUpgrade(parts, call); });
+  AddHandler(dispatcher, v1::ADMIN_FINALIZE_UPGRADE, parts, FinalizeUpgrade);
   dispatcher.Handle<v1::PrepareUpgradeRequest, v1::PrepareUpgradeResponse>(
-      v1::ADMIN_PREPARE_UPGRADE, [parts](const auto& call) {
-        const Status status = parts.group->Prepare(call.request());
-        status.ok() ? call.Reply({}) : call.Fail(status);
-      });
+      v1::ADMIN_PREPARE_UPGRADE,
+      [parts](const auto& call) { ReplyWithStatus(call, parts.group->Prepare(call.request())); });
 }
 
 }  // namespace cairn
