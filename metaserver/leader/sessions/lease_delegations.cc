@@ -78,15 +78,12 @@ v1::LeaseMode LeaseTable::TryDelegate(SessionId session, InodeId inode) {
 }
 
 void LeaseTable::NoteDelegatedUse(SessionId session, InodeId inode, v1::LeaseMode mode) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    if (!sessions_.contains(session)) return;
-    PutDelegated(session, inode).mode = mode;
-    DropRanges(objects_.at(inode), session);  // A new leader may have taken it for a sharer.
-    if (HasTooMany(sessions_.at(session))) RecallOldest(session, ready);
-  }
-  Run(ready);
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  if (!sessions_.contains(session)) return;
+  PutDelegated(session, inode).mode = mode;
+  DropRanges(objects_.at(inode), session);  // A new leader may have taken it for a sharer.
+  if (HasTooMany(sessions_.at(session))) RecallOldest(session, ready);
 }
 
 void LeaseTable::RestoreDelegation(SessionId session, InodeId inode) {
@@ -132,36 +129,28 @@ void LeaseTable::RecallDelegation(SessionId holder, InodeId wanted, std::functio
 
 bool LeaseTable::DeferIfDelegated(SessionId session, const std::vector<InodeId>& inodes,
                                   const std::function<void()>& again) {
-  Ready ready;
-  bool deferred = false;
-  {
-    absl::MutexLock lock(&mu_);
-    for (const InodeId inode : inodes) {
-      const Holder* delegate = FindDelegate(inode, session);
-      const SessionId holder = delegate != nullptr ? delegate->session : FindDelegateOfAll(session);
-      if (holder == SessionId()) continue;
-      const std::shared_ptr<void> wait = waits_.Begin(session, holder, inode);
-      RecallDelegation(
-          holder, inode,
-          [again, wait] {
-            if (again) again();
-          },
-          ready);
-      deferred = true;
-      break;
-    }
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  for (const InodeId inode : inodes) {
+    const Holder* delegate = FindDelegate(inode, session);
+    const SessionId holder = delegate != nullptr ? delegate->session : FindDelegateOfAll(session);
+    if (holder == SessionId()) continue;
+    const std::shared_ptr<void> wait = waits_.Begin(session, holder, inode);
+    RecallDelegation(
+        holder, inode,
+        [again, wait] {
+          if (again) again();
+        },
+        ready);
+    return true;
   }
-  Run(ready);
-  return deferred;
+  return false;
 }
 
 void LeaseTable::RecallDelegationOf(SessionId session) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    if (delegations_.contains(session)) RecallDelegation(session, InodeId(), nullptr, ready);
-  }
-  Run(ready);
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  if (delegations_.contains(session)) RecallDelegation(session, InodeId(), nullptr, ready);
 }
 
 void LeaseTable::RecallAllDelegations(std::function<void()> ended) {
@@ -182,12 +171,9 @@ void LeaseTable::RecallAllDelegations(std::function<void()> ended) {
 }
 
 void LeaseTable::EndDelegation(SessionId session) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    EndDelegation(session, ready);
-  }
-  Run(ready);
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  EndDelegation(session, ready);
 }
 
 void LeaseTable::EndDelegation(SessionId session, Ready& ready) {

@@ -106,18 +106,15 @@ bool LeaseTable::IsPlainReader(const Holder& holder) const {
 }
 
 void LeaseTable::GiveBack(SessionId session, const std::vector<InodeId>& inodes) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    if (questions_.size() >= kMostRecallsOfReturns) return;
-    for (const InodeId inode : inodes) {
-      const auto found = objects_.find(inode);
-      Holder* holder = found == objects_.end() ? nullptr : Find(found->second, session);
-      if (holder == nullptr || !IsPlainReader(*holder)) continue;
-      Recall(inode, *holder, v1::LEASE_NONE, nullptr, ready);
-    }
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  if (questions_.size() >= kMostRecallsOfReturns) return;
+  for (const InodeId inode : inodes) {
+    const auto found = objects_.find(inode);
+    Holder* holder = found == objects_.end() ? nullptr : Find(found->second, session);
+    if (holder == nullptr || !IsPlainReader(*holder)) continue;
+    Recall(inode, *holder, v1::LEASE_NONE, nullptr, ready);
   }
-  Run(ready);
 }
 
 bool LeaseTable::HasOnlyReaders(SessionId session, InodeId inode) const {
@@ -134,19 +131,16 @@ bool LeaseTable::HasOnlyReaders(SessionId session, InodeId inode) const {
 }
 
 void LeaseTable::RecallReaders(SessionId session, const std::vector<InodeId>& inodes) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    for (const InodeId inode : inodes) {
-      const auto found = objects_.find(inode);
-      if (found == objects_.end() || questions_.size() >= kMostRecallsOfReturns) continue;
-      for (Holder& holder : found->second.holders) {
-        if (holder.session == session || !IsPlainReader(holder)) continue;
-        Recall(inode, holder, v1::LEASE_NONE, nullptr, ready);
-      }
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  for (const InodeId inode : inodes) {
+    const auto found = objects_.find(inode);
+    if (found == objects_.end() || questions_.size() >= kMostRecallsOfReturns) continue;
+    for (Holder& holder : found->second.holders) {
+      if (holder.session == session || !IsPlainReader(holder)) continue;
+      Recall(inode, holder, v1::LEASE_NONE, nullptr, ready);
     }
   }
-  Run(ready);
 }
 
 InodeId LeaseTable::AskedFor(uint64_t recall) const {
@@ -157,14 +151,11 @@ InodeId LeaseTable::AskedFor(uint64_t recall) const {
 
 InodeId LeaseTable::TakeAnswer(SessionId session, const v1::RecallAnswer& answer) {
   notices_.Answered(session, answer.number());
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    const auto question = questions_.find(answer.number());
-    if (question == questions_.end()) return EndPresumption(session, answer.number());
-    if (question->second.holder == session) Settle(answer.number(), answer, ready);
-  }
-  Run(ready);
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  const auto question = questions_.find(answer.number());
+  if (question == questions_.end()) return EndPresumption(session, answer.number());
+  if (question->second.holder == session) Settle(answer.number(), answer, ready);
   return InodeId(0);
 }
 
@@ -298,45 +289,41 @@ bool LeaseTable::IsWaiting() const {
 }
 
 std::vector<SessionId> LeaseTable::Tick() {
-  Ready ready;
+  ReadyOnExit ready;
   std::vector<SessionId> to_shut_out;
-  {
-    absl::MutexLock lock(&mu_);
-    ready.swap(left_over_);
-    const BootTime now = clock_.Now();
-    if (!held_back_.empty()) WakeHeldBack(ready);
-    absl::erase_if(draining_,
-                   [now](const auto& entry) { return now - entry.second >= timing::kSessionLife; });
-    FindSilentDelegates(to_shut_out);
-    std::vector<uint64_t> void_ones;
-    for (auto& [number, question] : questions_) {
-      if (shut_out_.contains(question.holder)) continue;
-      const auto gone = notices_.GoneFor(question.holder);
-      const auto silent = notices_.SilentFor(question.holder);
-      const bool dead = gone && *gone >= timing::kRecallClosed;
-      const auto found = objects_.find(question.inode);
-      const bool writes = found != objects_.end() && IsWriter(found->second, question.holder);
-      const bool awaited =
-          question.told ||
-          (found != objects_.end() &&
-           !std::ranges::all_of(found->second.queue, &Operation::is_patient));
-      const bool listens = silent && *silent < timing::kMountLeaseEnded;
-      const Duration patience = listens ? kSettling : timing::kRecall;
-      if (!writes && (dead || (silent && *silent >= timing::kMountLeaseEnded))) {
-        void_ones.push_back(number);
-      } else if (!awaited) {
-        question.asked = now;  // patience is for those who wait
-      } else if ((writes && dead) ||
-                 (now - question.asked >= patience && !draining_.contains(question.holder))) {
-        shut_out_.insert(question.holder);
-        to_shut_out.push_back(question.holder);
-      }
-    }
-    for (const uint64_t number : void_ones) {
-      if (questions_.contains(number)) SettleUnanswered(number, ready);
+  absl::MutexLock lock(&mu_);
+  ready.swap(left_over_);
+  const BootTime now = clock_.Now();
+  if (!held_back_.empty()) WakeHeldBack(ready);
+  absl::erase_if(draining_,
+                 [now](const auto& entry) { return now - entry.second >= timing::kSessionLife; });
+  FindSilentDelegates(to_shut_out);
+  std::vector<uint64_t> void_ones;
+  for (auto& [number, question] : questions_) {
+    if (shut_out_.contains(question.holder)) continue;
+    const auto gone = notices_.GoneFor(question.holder);
+    const auto silent = notices_.SilentFor(question.holder);
+    const bool dead = gone && *gone >= timing::kRecallClosed;
+    const auto found = objects_.find(question.inode);
+    const bool writes = found != objects_.end() && IsWriter(found->second, question.holder);
+    const bool awaited =
+        question.told || (found != objects_.end() &&
+                          !std::ranges::all_of(found->second.queue, &Operation::is_patient));
+    const bool listens = silent && *silent < timing::kMountLeaseEnded;
+    const Duration patience = listens ? kSettling : timing::kRecall;
+    if (!writes && (dead || (silent && *silent >= timing::kMountLeaseEnded))) {
+      void_ones.push_back(number);
+    } else if (!awaited) {
+      question.asked = now;  // patience is for those who wait
+    } else if ((writes && dead) ||
+               (now - question.asked >= patience && !draining_.contains(question.holder))) {
+      shut_out_.insert(question.holder);
+      to_shut_out.push_back(question.holder);
     }
   }
-  Run(ready);
+  for (const uint64_t number : void_ones) {
+    if (questions_.contains(number)) SettleUnanswered(number, ready);
+  }
   return to_shut_out;
 }
 

@@ -22,48 +22,42 @@ void LeaseTable::BeginPatientChange(std::vector<InodeId> inodes, std::function<v
 
 std::set<SessionId> LeaseTable::AskToSettle(const std::vector<InodeId>& inodes,
                                             std::set<SessionId> delegates) {
-  Ready ready;
+  ReadyOnExit ready;
   std::set<SessionId> unsettled;
-  {
-    absl::MutexLock lock(&mu_);
-    if (!inodes.empty()) delegates.insert(with_unlisted_files_.begin(), with_unlisted_files_.end());
-    for (const InodeId inode : inodes) {
-      const auto found = objects_.find(inode);
-      if (found == objects_.end()) continue;
-      for (Holder& holder : found->second.holders) {
-        if (IsDelegated(holder)) delegates.insert(holder.session);
-        if (IsDelegated(holder) || holder.mode != v1::LEASE_WRITE) continue;
-        unsettled.insert(holder.session);
-        const bool shares = HoldsRanges(found->second, holder.session);
-        const v1::LeaseMode keep = shares ? v1::LEASE_NONE : v1::LEASE_READ;
-        if (holder.keeps > keep) Recall(inode, holder, keep, nullptr, ready);
-      }
-    }
-    for (const SessionId session : delegates) {
-      if (!delegations_.contains(session)) continue;
-      unsettled.insert(session);
-      RecallDelegation(session, InodeId(), nullptr, ready, /*is_patient=*/true);
+  absl::MutexLock lock(&mu_);
+  if (!inodes.empty()) delegates.insert(with_unlisted_files_.begin(), with_unlisted_files_.end());
+  for (const InodeId inode : inodes) {
+    const auto found = objects_.find(inode);
+    if (found == objects_.end()) continue;
+    for (Holder& holder : found->second.holders) {
+      if (IsDelegated(holder)) delegates.insert(holder.session);
+      if (IsDelegated(holder) || holder.mode != v1::LEASE_WRITE) continue;
+      unsettled.insert(holder.session);
+      const bool shares = HoldsRanges(found->second, holder.session);
+      const v1::LeaseMode keep = shares ? v1::LEASE_NONE : v1::LEASE_READ;
+      if (holder.keeps > keep) Recall(inode, holder, keep, nullptr, ready);
     }
   }
-  Run(ready);
+  for (const SessionId session : delegates) {
+    if (!delegations_.contains(session)) continue;
+    unsettled.insert(session);
+    RecallDelegation(session, InodeId(), nullptr, ready, /*is_patient=*/true);
+  }
   return unsettled;
 }
 
 bool LeaseTable::RecallSlot(uint32_t slot) {
-  Ready ready;
+  ReadyOnExit ready;
   bool is_held = false;
-  {
-    absl::MutexLock lock(&mu_);
-    for (auto at = in_snapshots_.lower_bound(InodeInSlot(slot, InodeId()));
-         at != in_snapshots_.end() && SlotOf(*at) == slot; ++at) {
-      is_held = true;
-      if (questions_.size() >= kMostRecallsOfSlots) break;
-      for (Holder& holder : objects_.at(*at).holders) {
-        if (IsPlainReader(holder)) Recall(*at, holder, v1::LEASE_NONE, nullptr, ready);
-      }
+  absl::MutexLock lock(&mu_);
+  for (auto at = in_snapshots_.lower_bound(InodeInSlot(slot, InodeId()));
+       at != in_snapshots_.end() && SlotOf(*at) == slot; ++at) {
+    is_held = true;
+    if (questions_.size() >= kMostRecallsOfSlots) break;
+    for (Holder& holder : objects_.at(*at).holders) {
+      if (IsPlainReader(holder)) Recall(*at, holder, v1::LEASE_NONE, nullptr, ready);
     }
   }
-  Run(ready);
   return is_held;
 }
 

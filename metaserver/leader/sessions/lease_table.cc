@@ -52,13 +52,10 @@ bool LeaseTable::MayBegin(const Operation& operation, const Object& object) {
 }
 
 void LeaseTable::Admit(SessionId session) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    sessions_.try_emplace(session);
-    if (strangers_.erase(session) > 0) WakeHeldBack(ready);
-  }
-  Run(ready);
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  sessions_.try_emplace(session);
+  if (strangers_.erase(session) > 0) WakeHeldBack(ready);
 }
 
 void LeaseTable::Abandon() {
@@ -105,14 +102,9 @@ void LeaseTable::Restore(Term term, const std::vector<SessionId>& readers,
 }
 
 v1::LeaseMode LeaseTable::Grant(SessionId session, InodeId inode) {
-  Ready ready;
-  v1::LeaseMode mode = v1::LEASE_NONE;
-  {
-    absl::MutexLock lock(&mu_);
-    mode = Grant(session, inode, ready);
-  }
-  Run(ready);
-  return mode;
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  return Grant(session, inode, ready);
 }
 
 v1::LeaseMode LeaseTable::Grant(SessionId session, InodeId inode, Ready& ready) {
@@ -216,16 +208,13 @@ LeaseTable::OperationPointer LeaseTable::Begin(Operation begun) {
   std::sort(inodes.begin(), inodes.end());
   inodes.erase(std::unique(inodes.begin(), inodes.end()), inodes.end());
   auto operation = std::make_shared<Operation>(std::move(begun));
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    if (StrangersMatterTo(operation->session)) {
-      held_back_.push_back(operation);
-    } else {
-      Advance(operation, ready);
-    }
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  if (StrangersMatterTo(operation->session)) {
+    held_back_.push_back(operation);
+  } else {
+    Advance(operation, ready);
   }
-  Run(ready);
   return operation;
 }
 
@@ -298,55 +287,46 @@ void LeaseTable::Wake(InodeId inode, Ready& ready) {
 }
 
 void LeaseTable::End(const Operation& operation, uint64_t reign) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    if (reign != reign_) return;
-    for (const InodeId inode : operation.inodes) {
-      Object& object = objects_.at(inode);
-      object.changers.erase(
-          std::find(object.changers.begin(), object.changers.end(), operation.session));
-      object.removals -= operation.removes ? 1 : 0;
-      if (object.changers.empty()) object.alone = false;
-      Wake(inode, ready);
-    }
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  if (reign != reign_) return;
+  for (const InodeId inode : operation.inodes) {
+    Object& object = objects_.at(inode);
+    object.changers.erase(
+        std::find(object.changers.begin(), object.changers.end(), operation.session));
+    object.removals -= operation.removes ? 1 : 0;
+    if (object.changers.empty()) object.alone = false;
+    Wake(inode, ready);
   }
-  Run(ready);
 }
 
 void LeaseTable::MakeWriter(SessionId session, InodeId inode) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    const auto leases = sessions_.find(session);
-    if (leases == sessions_.end()) return;
-    const auto found = objects_.find(inode);
-    const bool alone = found == objects_.end() ||
-                       std::all_of(found->second.holders.begin(), found->second.holders.end(),
-                                   [&](const Holder& holder) { return holder.session == session; });
-    if (!alone) return;
-    Put(session, inode, v1::LEASE_WRITE);
-    DropRanges(objects_.at(inode), session);
-    if (HasTooMany(leases->second)) RecallOldest(session, ready);
-  }
-  Run(ready);
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  const auto leases = sessions_.find(session);
+  if (leases == sessions_.end()) return;
+  const auto found = objects_.find(inode);
+  const bool alone = found == objects_.end() ||
+                     std::all_of(found->second.holders.begin(), found->second.holders.end(),
+                                 [&](const Holder& holder) { return holder.session == session; });
+  if (!alone) return;
+  Put(session, inode, v1::LEASE_WRITE);
+  DropRanges(objects_.at(inode), session);
+  if (HasTooMany(leases->second)) RecallOldest(session, ready);
 }
 
 void LeaseTable::StopWriting(SessionId session, InodeId inode) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    const auto found = objects_.find(inode);
-    if (found == objects_.end()) return;
-    Holder* holder = Find(found->second, session);
-    if (holder == nullptr || holder->mode != v1::LEASE_WRITE) return;
-    if (!HoldsRanges(found->second, session)) {
-      holder->mode = v1::LEASE_READ;
-    } else if (holder->keeps != v1::LEASE_NONE) {  // A late answer would end its next ranges.
-      Lower(session, inode, v1::LEASE_NONE, ready);
-    }
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  const auto found = objects_.find(inode);
+  if (found == objects_.end()) return;
+  Holder* holder = Find(found->second, session);
+  if (holder == nullptr || holder->mode != v1::LEASE_WRITE) return;
+  if (!HoldsRanges(found->second, session)) {
+    holder->mode = v1::LEASE_READ;
+  } else if (holder->keeps != v1::LEASE_NONE) {  // A late answer would end its next ranges.
+    Lower(session, inode, v1::LEASE_NONE, ready);
   }
-  Run(ready);
 }
 
 bool LeaseTable::AnotherWrites(SessionId session, InodeId inode) const {
@@ -391,69 +371,60 @@ void LeaseTable::Put(SessionId session, InodeId inode, v1::LeaseMode mode) {
 }
 
 void LeaseTable::Forget(InodeId inode) {
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    const auto found = objects_.find(inode);
-    if (found == objects_.end()) return;
-    found->second.ranges.reset();
-    for (const Holder& holder : std::exchange(found->second.holders, {})) {
-      const auto leases = sessions_.find(holder.session);
-      if (leases != sessions_.end()) leases->second.erase(holder.age);
-      --lease_count_;
-    }
-    Wake(inode, ready);
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  const auto found = objects_.find(inode);
+  if (found == objects_.end()) return;
+  found->second.ranges.reset();
+  for (const Holder& holder : std::exchange(found->second.holders, {})) {
+    const auto leases = sessions_.find(holder.session);
+    if (leases != sessions_.end()) leases->second.erase(holder.age);
+    --lease_count_;
   }
-  Run(ready);
+  Wake(inode, ready);
 }
 
 // A session may have millions, so others get the lock in between.
 void LeaseTable::DropPlainReadLeases(SessionId session) {
   constexpr size_t kLeasesPerStep = 1024;
   for (size_t steps = LeasesOf(session) / kLeasesPerStep; steps > 0; --steps) {
-    Ready ready;
-    {
-      absl::MutexLock lock(&mu_);
-      const auto found = sessions_.find(session);
-      if (found == sessions_.end()) return;
-      Leases& leases = found->second;
-      for (size_t i = 0; i < kLeasesPerStep && !leases.empty(); ++i) {
-        const InodeId oldest = leases.front();
-        leases.splice(leases.end(), leases, leases.begin());
-        if (!IsPlainReader(*Find(objects_.at(oldest), session))) continue;
-        Lower(session, oldest, v1::LEASE_NONE, ready);
-      }
+    ReadyOnExit ready;
+    absl::MutexLock lock(&mu_);
+    const auto found = sessions_.find(session);
+    if (found == sessions_.end()) return;
+    Leases& leases = found->second;
+    for (size_t i = 0; i < kLeasesPerStep && !leases.empty(); ++i) {
+      const InodeId oldest = leases.front();
+      leases.splice(leases.end(), leases, leases.begin());
+      if (!IsPlainReader(*Find(objects_.at(oldest), session))) continue;
+      Lower(session, oldest, v1::LEASE_NONE, ready);
     }
-    Run(ready);
   }
 }
 
 void LeaseTable::Drop(SessionId session) {
   DropPlainReadLeases(session);
   notices_.Forget(session);
-  Ready ready;
-  {
-    absl::MutexLock lock(&mu_);
-    waits_.Forget(session);
-    shut_out_.erase(session);
-    openers_.erase(session);
-    std::erase_if(presumed_, [&](const auto& presumed) { return presumed.second == session; });
-    if (strangers_.erase(session) > 0) WakeHeldBack(ready);
-    std::vector<uint64_t> unanswered;
-    for (const auto& [number, question] : questions_) {
-      if (question.holder == session) unanswered.push_back(number);
-    }
-    for (const uint64_t number : unanswered) {
-      if (questions_.contains(number)) Settle(number, v1::RecallAnswer(), ready);
-    }
-    if (const auto leases = sessions_.find(session); leases != sessions_.end()) {
-      const Leases inodes = std::move(leases->second);
-      sessions_.erase(leases);
-      for (const InodeId inode : inodes) Lower(session, inode, v1::LEASE_NONE, ready);
-    }
-    EndDelegation(session, ready);
+  ReadyOnExit ready;
+  absl::MutexLock lock(&mu_);
+  waits_.Forget(session);
+  shut_out_.erase(session);
+  openers_.erase(session);
+  std::erase_if(presumed_, [&](const auto& presumed) { return presumed.second == session; });
+  if (strangers_.erase(session) > 0) WakeHeldBack(ready);
+  std::vector<uint64_t> unanswered;
+  for (const auto& [number, question] : questions_) {
+    if (question.holder == session) unanswered.push_back(number);
   }
-  Run(ready);
+  for (const uint64_t number : unanswered) {
+    if (questions_.contains(number)) Settle(number, v1::RecallAnswer(), ready);
+  }
+  if (const auto leases = sessions_.find(session); leases != sessions_.end()) {
+    const Leases inodes = std::move(leases->second);
+    sessions_.erase(leases);
+    for (const InodeId inode : inodes) Lower(session, inode, v1::LEASE_NONE, ready);
+  }
+  EndDelegation(session, ready);
 }
 
 bool LeaseTable::StrangersMatterTo(SessionId session) const {

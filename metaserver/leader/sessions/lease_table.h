@@ -263,6 +263,10 @@ class LeaseTable {
   // What is to be done without the lock.
   using Ready = std::vector<std::function<void()>>;
   static void Run(const Ready& ready);
+  // Declare it before the lock, so that it runs its actions after the lock is released.
+  struct ReadyOnExit : Ready {
+    ~ReadyOnExit() { Run(*this); }
+  };
 
   OperationPointer Begin(Operation begun);
   bool Cancel(const OperationPointer& operation);
