@@ -2,6 +2,7 @@
 
 #include "metaserver/api/admin/cluster_service.h"
 #include "metaserver/api/admin/divergence_admin.h"
+#include "metaserver/api/admin/handlers.h"
 #include "metaserver/api/admin/upgrade_admin.h"
 #include "metaserver/api/admin/user_health.h"
 #include "metaserver/leader/accounting/change_feed.h"
@@ -50,9 +51,8 @@ MetaserverServices::MetaserverServices(MetaserverCore& core, const Parts& parts,
 void MetaserverServices::ServePoolRemoval() {
   const auto remove = [this](const auto& call) {
     const auto is_wanted = [this] { return !core_.tasks.is_stopping() && core_.state.Serves(); };
-    const Status removed = RemovePool({core_.state, core_.maps, core_.merge, core_.clock},
-                                      core_.registry, PoolId(call.request().pool()), is_wanted);
-    removed.ok() ? call.Reply({}) : call.Fail(removed);
+    ReplyWithStatus(call, RemovePool({core_.state, core_.maps, core_.merge, core_.clock},
+                                     core_.registry, PoolId(call.request().pool()), is_wanted));
   };
   core_.handlers.Handle<v1::RemovePoolRequest, v1::RemovePoolResponse>(
       v1::ADMIN_REMOVE_POOL, [this, remove](const auto& call) {

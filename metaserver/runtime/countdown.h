@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -30,5 +32,18 @@ class Countdown {
   absl::Mutex mu_;
   size_t left_ ABSL_GUARDED_BY(mu_);
 };
+
+// Passes a callback to `start`, and waits for the value with which it is called.
+template <typename Value, typename Start>
+Value AwaitCallback(const Start& start) {
+  const auto pending = std::make_shared<Countdown>(1);
+  Value result;
+  start([&result, pending](Value value) {
+    result = std::move(value);
+    pending->Done();
+  });
+  pending->Wait();
+  return result;
+}
 
 }  // namespace cairn

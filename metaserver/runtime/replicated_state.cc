@@ -430,14 +430,9 @@ Status AppliedState::Install(const raft::SnapshotPoint& point, RowSource& rows) 
 }  // namespace
 
 Result<v1::Outcome> ReplicatedState::ProposeAndWait(v1::Command command) {
-  const auto finished = std::make_shared<Countdown>(1);
-  Result<v1::Outcome> outcome;
-  Propose(std::move(command), [&outcome, finished](Result<v1::Outcome> result) {
-    outcome = std::move(result);
-    finished->Done();
-  });
-  finished->Wait();  // the log answers every proposal, be it with a failure
-  return outcome;
+  // The log answers every proposal, if only with a failure.
+  return AwaitCallback<Result<v1::Outcome>>(
+      [&](const auto& done) { Propose(std::move(command), done); });
 }
 
 Result<std::unique_ptr<ReplicatedState>> OpenReplicatedState(

@@ -21,7 +21,7 @@ Result<v1::Outcome> RunDelegable(const v1::Command& command, MetadataTransaction
 }
 
 Result<uint64_t> VersionOf(const ReadView& view, InodeId inode) {
-  ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, inode));
   return record ? record->attributes().version() : 0;
 }
 

@@ -113,7 +113,7 @@ Result<v1::ReadDirectoryResponse> ListDirectory(const ReadView& view,
                                                 const v1::ReadDirectoryRequest& request,
                                                 bool may_read) {
   const InodeId id(request.inode());
-  ASSIGN_OR_RETURN(auto directory, LoadRow<v1::InodeRecord>(view, schema::InodeKey(id)));
+  ASSIGN_OR_RETURN(auto directory, FindInodeRow(view, id));
   EntryCollector collector(view, request);
   if (!directory) return collector.Finish(0);  // removed while open: empty
   if (!IsDirectory(*directory)) return Fail(ErrorCode::kNotDirectory, "inode {}", id);

@@ -28,7 +28,7 @@ class AncestorWalk {
 
   // Returns nullopt if the row is missing.
   Result<std::optional<v1::InodeRecord>> FindInode() {
-    auto row = LoadRow<v1::InodeRecord>(view_, schema::InodeKey(id_));
+    auto row = FindInodeRow(view_, id_);
     if (row && *row) next_ = InodeId((*row)->parent());
     return row;
   }

@@ -14,7 +14,7 @@ constexpr size_t kMaxPathBytes = 4096;
 
 Result<InodeId> FindChild(const ReadView& view, InodeId parent, std::string_view name,
                           std::string_view path) {
-  ASSIGN_OR_RETURN(const auto directory, LoadRow<v1::InodeRecord>(view, schema::InodeKey(parent)));
+  ASSIGN_OR_RETURN(const auto directory, FindInodeRow(view, parent));
   if (!directory) return Fail(ErrorCode::kNotFound, "{} does not exist", Printable(path));
   if (!S_ISDIR(directory->attributes().mode())) {
     return Fail(ErrorCode::kNotDirectory, "a component of {} is not a directory", Printable(path));

@@ -10,14 +10,18 @@ Status ParseRow(std::string_view key, std::string_view value, google::protobuf::
                        key.substr(0, 1), row.GetTypeName());
 }
 
+Result<std::optional<v1::InodeRecord>> FindInodeRow(const ReadView& view, InodeId inode) {
+  return LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode));
+}
+
 Result<v1::InodeRecord> LoadInode(const ReadView& view, InodeId inode) {
-  ASSIGN_OR_RETURN(auto row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto row, FindInodeRow(view, inode));
   if (!row) return Fail(ErrorCode::kStaleHandle, "inode {} no longer exists", inode);
   return *std::move(row);
 }
 
 Result<v1::InodeRecord> LoadDirectory(const ReadView& view, InodeId inode) {
-  ASSIGN_OR_RETURN(auto row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto row, FindInodeRow(view, inode));
   if (!row) return Fail(ErrorCode::kNotFound, "directory {} no longer exists", inode);
   if (!IsDirectory(*row)) return Fail(ErrorCode::kNotDirectory, "inode {}", inode);
   return *std::move(row);

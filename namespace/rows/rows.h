@@ -27,6 +27,7 @@ Result<std::optional<Row>> LoadRow(const ReadView& view, std::string_view key) {
   return row;
 }
 
+Result<std::optional<v1::InodeRecord>> FindInodeRow(const ReadView& view, InodeId inode);
 // kStaleHandle: the inode is gone, or never was.
 Result<v1::InodeRecord> LoadInode(const ReadView& view, InodeId inode);
 // kNotFound: gone, as POSIX says of a removed directory; kNotDirectory: something else.

@@ -86,7 +86,7 @@ void MetadataTransaction::PutNumber(std::string key, uint64_t value) {
 // The operation has read the same row without an error, and one of the store is remembered.
 std::optional<InodeSummary> MetadataTransaction::BeginInodeChange(InodeId inode,
                                                                   v1::InodeRecord* next) {
-  const auto loaded = LoadRow<v1::InodeRecord>(*this, schema::InodeKey(inode));
+  const auto loaded = FindInodeRow(*this, inode);
   if (!loaded) return std::nullopt;
   const std::optional<v1::InodeRecord>& stored = *loaded;
   if (!stored) return std::nullopt;

@@ -52,23 +52,21 @@ Status AddRows(const AdminServiceParts& parts, const ReadView& view,
   ASSIGN_OR_RETURN(const auto repair, LoadRow<v1::RepairRecord>(view, schema::RepairKey()));
   if (repair) *response.mutable_repair() = *repair;
   ASSIGN_OR_RETURN(const auto locks, CountLocks(view));
-  return ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix,
-                                     [&](std::string_view, const v1::SessionRecord& record) {
-                                       v1::SessionStatus& session = *response.add_sessions();
-                                       session.set_session(record.id());
-                                       session.set_host(record.host());
-                                       session.set_mount_point(record.mount_point());
-                                       *session.mutable_opened() = record.opened();
-                                       const SessionId id(record.id());
-                                       if (parts.open_files)
-                                         session.set_open_files(parts.open_files(id));
-                                       if (parts.silence)
-                                         session.set_silent_ms(Milliseconds(parts.silence(id)));
-                                       if (parts.leases) session.set_leases(parts.leases(id));
-                                       const auto held = locks.find(id);
-                                       if (held != locks.end()) session.set_locks(held->second);
-                                       return response.sessions_size() < kMaxSessionsListed;
-                                     });
+  const auto visit = [&](std::string_view, const v1::SessionRecord& record) {
+    v1::SessionStatus& session = *response.add_sessions();
+    session.set_session(record.id());
+    session.set_host(record.host());
+    session.set_mount_point(record.mount_point());
+    *session.mutable_opened() = record.opened();
+    const SessionId id(record.id());
+    if (parts.open_files) session.set_open_files(parts.open_files(id));
+    if (parts.silence) session.set_silent_ms(Milliseconds(parts.silence(id)));
+    if (parts.leases) session.set_leases(parts.leases(id));
+    const auto held = locks.find(id);
+    if (held != locks.end()) session.set_locks(held->second);
+    return response.sessions_size() < kMaxSessionsListed;
+  };
+  return ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix, visit);
 }
 
 // Every metaserver judges its own certificate, and the leader also those that are reported to it.

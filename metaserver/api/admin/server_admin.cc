@@ -234,12 +234,12 @@ Result<v1::ListEventsResponse> ListEvents(const ServerAdminParts& parts,
   v1::ListEventsResponse response;
   const int limit =
       request.limit() == 0 ? INT32_MAX : static_cast<int>(std::min(request.limit(), 1000000u));
+  const auto visit = [&](std::string_view, v1::EventRecord event) {
+    *response.add_events() = std::move(event);
+    return response.events_size() < limit;
+  };
   RETURN_IF_ERROR(ScanRows<v1::EventRecord>(*parts.state->View(), schema::kEventPrefix,
-                                            schema::EventKey(request.after() + 1),
-                                            [&](std::string_view, v1::EventRecord event) {
-                                              *response.add_events() = std::move(event);
-                                              return response.events_size() < limit;
-                                            }));
+                                            schema::EventKey(request.after() + 1), visit));
   return response;
 }
 

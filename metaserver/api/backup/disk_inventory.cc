@@ -18,13 +18,8 @@ ChunkId IdOfStored(const v1::StoredChunk& chunk) {
 // `start` is given a deadline and a callback, and begins one call to `disk`.
 template <typename Response, typename Start>
 Result<Response> CallDiskAndWait(const v1::ServerRecord& disk, const Start& start) {
-  Result<Response> answer;
-  const auto pending = std::make_shared<Countdown>(1);
-  start(Deadline::After(kInventoryCallTime), [&answer, pending](Result<Response> response) {
-    answer = std::move(response);
-    pending->Done();
-  });
-  pending->Wait();
+  auto answer = AwaitCallback<Result<Response>>(
+      [&](const auto& done) { start(Deadline::After(kInventoryCallTime), done); });
   if (answer.has_value()) return answer;
   return Fail(ErrorCode::kBusy,
               "disk {} on {} failed ({}); run the command again when it is online", disk.id(),

@@ -114,7 +114,7 @@ class BatchCheck::Run {
   Status CheckLayouts(const MetadataTransaction& txn) const {
     v1::Pool pool;
     for (const InodeId inode : chosen_layouts_) {
-      ASSIGN_OR_RETURN(const auto file, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(inode)));
+      ASSIGN_OR_RETURN(const auto file, FindInodeRow(txn, inode));
       if (!file || file->file().layout().generation() == 0) continue;
       const v1::Layout& layout = file->file().layout();
       if (pool.id() != layout.pool()) {
@@ -144,7 +144,7 @@ class BatchCheck::Run {
 
   Result<bool> Cover(InodeId inode) {
     if (checked_.inodes.contains(inode)) return true;
-    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view_, schema::InodeKey(inode)));
+    ASSIGN_OR_RETURN(const auto record, FindInodeRow(view_, inode));
     if (!record) return false;
     ASSIGN_OR_RETURN(const bool is_covered, IsCovered(inode, *record));
     if (is_covered) checked_.inodes.emplace(inode, IsRegularFile(*record));
@@ -179,8 +179,7 @@ class BatchCheck::Run {
 
   Result<bool> AreDirectoriesInReach(const MetadataTransaction& txn) const {
     for (const InodeId directory : directories_) {
-      ASSIGN_OR_RETURN(const auto record,
-                       LoadRow<v1::InodeRecord>(txn, schema::InodeKey(directory)));
+      ASSIGN_OR_RETURN(const auto record, FindInodeRow(txn, directory));
       if (!record) continue;
       ASSIGN_OR_RETURN(const bool reaches, check_.authorizer_.Reaches(txn, principal_, *record));
       if (!reaches) return false;

@@ -40,8 +40,7 @@ Result<v1::RemovedResponse> DescribeRemoval(const ReadView& view, const v1::Outc
   response.set_inode(outcome.inode());
   response.set_still_open(outcome.still_open());
   if (outcome.inode() == 0) return response;
-  ASSIGN_OR_RETURN(const auto inode,
-                   LoadRow<v1::InodeRecord>(view, schema::InodeKey(InodeId(outcome.inode()))));
+  ASSIGN_OR_RETURN(const auto inode, FindInodeRow(view, InodeId(outcome.inode())));
   if (inode) response.set_links(inode->attributes().links());
   return response;
 }

@@ -106,7 +106,7 @@ Result<ClaimedFiles> Authorizer::Believe(const Principal& principal,
   Reach reach(*view, rule != nullptr ? v1::Caller() : principal.user());
   ClaimedFiles files;
   for (const InodeId inode : claimed) {
-    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(*view, schema::InodeKey(inode)));
+    ASSIGN_OR_RETURN(const auto record, FindInodeRow(*view, inode));
     if (!record) continue;
     const v1::Attributes& attributes = record->attributes();
     const bool may_open = rule != nullptr
@@ -150,7 +150,7 @@ Status Authorizer::CheckScopeOfUser(const Principal& user, const RequestScope& s
   const std::unique_ptr<ReadView> view = state_.View();
   Reach reach(*view, user.user());
   for (const InodeId inode : inodes) {
-    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(*view, schema::InodeKey(inode)));
+    ASSIGN_OR_RETURN(const auto record, FindInodeRow(*view, inode));
     if (!record || sessions_.MayHold(session, inode)) continue;  // The handler says it is gone.
     ASSIGN_OR_RETURN(const bool reached, reach.Contains(*record));
     if (reached) continue;

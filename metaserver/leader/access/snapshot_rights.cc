@@ -85,7 +85,7 @@ Status CheckUseOfSnapshot(const ReadView& view, const RequestScope& scope) {
   // A view shows every row that is old enough, but only from those of the tree does a path lead up.
   const InodeId inode =
       scope.directories.empty() ? scope.inode.value_or(InodeId()) : scope.directories.front();
-  ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, inode));
   if (!record) return OkStatus();  // The handler says that it is gone.
   ASSIGN_OR_RETURN(const bool is_inside, Reach(view, v1::Caller()).Contains(*record));
   if (is_inside) return OkStatus();

@@ -1,6 +1,7 @@
 // The way to one disk of a chunkserver.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "cairn/v1/records.pb.h"
@@ -13,6 +14,14 @@ namespace cairn {
 // Whoever else listens at its address by now refuses the calls: kUnavailable.
 inline std::shared_ptr<Channel> ChannelTo(ChannelPool& channels, const v1::ServerRecord& server) {
   return channels.Get(ChooseAddress(server.frames()), ServerId(server.id()));
+}
+
+// Adapts a callback that takes the parsed response to Channel::CallAsync().
+template <typename Response>
+auto ParseReplyFor(std::function<void(Result<Response>)> done) {
+  return [then = std::move(done)](const Result<RawReply>& reply) {
+    reply ? then(reply->Parse<Response>()) : then(Fail(reply.error()));
+  };
 }
 
 }  // namespace cairn

@@ -17,13 +17,14 @@ Status LockRelease::RunOnce() {
   if (state.next_fence() <= settled_) return OkStatus();
   const uint64_t passed = passed_fences_();
   std::vector<v1::Fence> fences;
-  RETURN_IF_ERROR(ScanRows<v1::Fence>(*view, schema::kFencePrefix, schema::FenceKey(settled_ + 1),
-                                      [&](std::string_view, const v1::Fence& fence) {
-                                        awaits_fence_ = fence.sequence() > passed;
-                                        if (awaits_fence_) return false;
-                                        fences.push_back(fence);
-                                        return true;
-                                      }));
+  const auto visit = [&](std::string_view, const v1::Fence& fence) {
+    awaits_fence_ = fence.sequence() > passed;
+    if (awaits_fence_) return false;
+    fences.push_back(fence);
+    return true;
+  };
+  RETURN_IF_ERROR(
+      ScanRows<v1::Fence>(*view, schema::kFencePrefix, schema::FenceKey(settled_ + 1), visit));
   bool all_settled = true;
   for (const v1::Fence& fence : fences) {
     ASSIGN_OR_RETURN(const bool holds,

@@ -69,7 +69,7 @@ bool AreDelegable(const v1::LockRecord& locks, SessionId session) {
 Result<size_t> CopyInode(const ReadView& view, const DelegationGrants::Asker& asker, InodeId inode,
                          DelegatedRows& rows) {
   const SessionId session = asker.session;
-  ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, inode));
   if (!record || (!IsDirectory(*record) && record->attributes().links() != 1)) return 0;
   if (!record->file().cuts().empty() || record->parent() == 0) return 0;
   ASSIGN_OR_RETURN(const auto extend, LoadRow<v1::ExtendRecord>(view, schema::ExtendKey(inode)));
@@ -235,7 +235,7 @@ class DelegationGrants::FileGrant {
 
   Result<bool> Controls(const ReadView& view, InodeId inode) const {
     if (!asker_.principal.is_confined()) return true;
-    ASSIGN_OR_RETURN(const auto file, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+    ASSIGN_OR_RETURN(const auto file, FindInodeRow(view, inode));
     if (!file) return false;
     return grants_.authorizer_.Controls(view, asker_.principal, *file);
   }

@@ -15,7 +15,7 @@ namespace {
 
 // Returns false also if that cannot be told.
 bool IsGone(const ReadView& view, InodeId inode) {
-  const auto record = LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode));
+  const auto record = FindInodeRow(view, inode);
   if (!record) return false;
   if (!*record) return true;
   if ((*record)->attributes().links() > 0) return false;

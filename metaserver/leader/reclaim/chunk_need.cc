@@ -36,7 +36,7 @@ Result<ChunkRuns> RunsOfFoldingUser(const ReadView& view, const LayerUser& user)
     ASSIGN_OR_RETURN(const v1::LayerRecord upper, LoadLayer(view, user.id));
     return upper.required();
   }
-  ASSIGN_OR_RETURN(const auto file, LoadRow<v1::InodeRecord>(view, schema::InodeKey(user.id)));
+  ASSIGN_OR_RETURN(const auto file, FindInodeRow(view, user.id));
   return file ? file->file().runs() : ChunkRuns();
 }
 
@@ -89,7 +89,7 @@ Result<std::optional<FileChunks>> FindChunksOf(const ReadView& view, InodeId num
     ASSIGN_OR_RETURN(file, ChunksOfFrozenLayer(view, number, *layer));
   } else {
     const InodeId writer(layer->inode());
-    ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(writer)));
+    ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, writer));
     // Rows that contradict each other must not make orphans of the chunks.
     if (!record || TopLayerOf(writer, record->file()) != number) return std::optional(FileChunks());
     ASSIGN_OR_RETURN(file, ChunksOfTopLayer(view, writer, *record));

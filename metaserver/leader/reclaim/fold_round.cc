@@ -15,11 +15,7 @@ FoldCall MakeFoldCall(ChannelPool& channels) {
   return [&channels](const v1::ServerRecord& primary, const v1::FoldChunksRequest& request,
                      Deadline deadline, std::function<void(Result<v1::FoldChunksResponse>)> done) {
     ChannelTo(channels, primary)
-        ->CallAsync(v1::CHUNK_FOLD, request, {}, deadline,
-                    [done = std::move(done)](const Result<RawReply>& reply) {
-                      if (!reply) return done(Fail(reply.error()));
-                      done(reply->Parse<v1::FoldChunksResponse>());
-                    });
+        ->CallAsync(v1::CHUNK_FOLD, request, {}, deadline, ParseReplyFor(std::move(done)));
   };
 }
 

@@ -191,11 +191,11 @@ Status LayerCollector::CollectSnapshots(const std::vector<v1::SnapshotRow>& remo
 Status LayerCollector::VisitMarkedLayers(Round& round) {
   const InodeId first = std::exchange(next_layer_, InodeId());
   std::vector<InodeId> marked;
-  RETURN_IF_ERROR(round.view->Scan(schema::kLayerMarkPrefix, schema::LayerMarkKey(first),
-                                   [&](std::string_view key, auto) {
-                                     marked.emplace_back(schema::KeyNumber(key.substr(1)));
-                                     return marked.size() <= kMarksPerRound;
-                                   }));
+  const auto visit = [&](std::string_view key, auto) {
+    marked.emplace_back(schema::KeyNumber(key.substr(1)));
+    return marked.size() <= kMarksPerRound;
+  };
+  RETURN_IF_ERROR(round.view->Scan(schema::kLayerMarkPrefix, schema::LayerMarkKey(first), visit));
   task_.SetBacklog(marked.size());
   round.has_work = !marked.empty();
   for (size_t i = 0; i < marked.size(); ++i) {

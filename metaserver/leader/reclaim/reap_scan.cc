@@ -61,8 +61,7 @@ Result<std::vector<ReapItem>> ReapScan::Next(const ReadView& view, size_t max_ch
 Status ReapScan::Visit(Collecting& collecting, InodeId inode, const v1::OrphanRecord& orphan) {
   if (orphan.holders_size() > 0 || collecting.skip(inode, true)) return OkStatus();
   if (orphan.after_fence() > collecting.passed_fences) return OkStatus();
-  ASSIGN_OR_RETURN(const auto record,
-                   LoadRow<v1::InodeRecord>(collecting.view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(collecting.view, inode));
   ASSIGN_OR_RETURN(const ChunkNeed need,
                    FindChunkNeed(collecting.view, inode, record ? &*record : nullptr));
   if (need != ChunkNeed::kReaper && need != ChunkNeed::kNobody) return OkStatus();
@@ -82,8 +81,7 @@ Status ReapScan::Visit(Collecting& collecting, InodeId inode, const v1::OrphanRe
 Status ReapScan::Visit(Collecting& collecting, InodeId inode, const v1::TrimRecord& trim) {
   if (collecting.skip(inode, false)) return OkStatus();
   if (trim.after_fence() > collecting.passed_fences) return OkStatus();
-  ASSIGN_OR_RETURN(const auto record,
-                   LoadRow<v1::InodeRecord>(collecting.view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(collecting.view, inode));
   ReapItem item;
   item.inode = inode;
   item.generation = trim.generation();

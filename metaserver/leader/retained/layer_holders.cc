@@ -43,7 +43,7 @@ InodeId NumberInShownSnapshot(const ReadView& view, const LayerUser& user) {
 std::string ClimbToRoot(const ReadView& view, InodeId inode, bool is_trashed) {
   std::string path;
   while (inode != kRootInode) {
-    auto row = LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)).value_or(std::nullopt);
+    auto row = FindInodeRow(view, inode).value_or(std::nullopt);
     if (is_trashed && (!row || row->name().empty() || path.empty())) {
       row = FindHoldingRow(view, {LayerUser::Kind::kTrash, inode}).value_or(std::nullopt);
     }
@@ -80,7 +80,7 @@ Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId la
 Result<std::optional<v1::InodeRecord>> FindHoldingRow(const ReadView& view, const LayerUser& user) {
   std::optional<v1::InodeRecord> row;
   if (user.kind == LayerUser::Kind::kFile) {
-    ASSIGN_OR_RETURN(row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(user.id)));
+    ASSIGN_OR_RETURN(row, FindInodeRow(view, user.id));
   } else if (user.kind == LayerUser::Kind::kSnapshot) {
     ASSIGN_OR_RETURN(const auto saved, LoadRow<v1::SavedRow>(view, SavedInodeKey(user)));
     if (saved) row = saved->inode();

@@ -91,15 +91,9 @@ Status LayerPruner::EndOlderTokens() {
   command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::RAISE_ERA);
   const Result<v1::Outcome> raised = parts_.state.ProposeAndWait(std::move(command));
   RETURN_IF_ERROR(StatusOfOutcome(raised));
-  const auto passed = std::make_shared<Countdown>(1);
-  Status result;
-  eras_.Await(Eras::Stage::kPassed, raised->era(), Deadline::After(kPruneEraTimeout),
-              [passed, &result](const Status& status) {
-                result = status;
-                passed->Done();
-              });
-  passed->Wait();
-  return result;
+  return AwaitCallback<Status>([&](const auto& done) {
+    eras_.Await(Eras::Stage::kPassed, raised->era(), Deadline::After(kPruneEraTimeout), done);
+  });
 }
 
 // Each frame carries the era of a view in which the viewers were still the same.

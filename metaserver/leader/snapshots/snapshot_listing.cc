@@ -22,11 +22,12 @@ constexpr size_t kLargestSnapshotsShown = 20;
 // Returns the first directory from `first` on that has snapshots, or 0.
 Result<InodeId> FindNextWithSnapshots(const ReadView& view, uint64_t first) {
   InodeId next;
-  RETURN_IF_ERROR(view.Scan(schema::kSnapshotPrefix, schema::SnapshotPrefix(InodeId(first)),
-                            [&](std::string_view key, auto) {
-                              next = schema::KeyInode(key);
-                              return false;
-                            }));
+  const auto visit = [&](std::string_view key, auto) {
+    next = schema::KeyInode(key);
+    return false;
+  };
+  RETURN_IF_ERROR(
+      view.Scan(schema::kSnapshotPrefix, schema::SnapshotPrefix(InodeId(first)), visit));
   return next;
 }
 

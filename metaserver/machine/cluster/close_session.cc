@@ -37,7 +37,7 @@ Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransact
 // A file that cannot be cut yet is cut by whoever makes it longer.
 Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn) {
   for (const InodeId id : written) {
-    ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+    ASSIGN_OR_RETURN(auto inode, FindInodeRow(txn, id));
     if (!inode) {  // a session must end whatever is left behind
       txn.Erase(schema::ExtendKey(id));
       continue;
@@ -54,17 +54,14 @@ Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn
 }
 
 v1::EventRecord ShutOutEvent(const v1::SessionRecord& session, const MetadataTransaction& txn) {
-  v1::EventRecord event;
-  event.set_severity("warning");
-  event.set_code("SESSION_SHUT_OUT");
-  event.set_subject(session.host() + ":" + session.mount_point());
-  event.set_text(fmt::format(
-      fmt::runtime(EventWording(txn,
-                                "session {}: what it held passes on, what it did not flush is lost",
-                                "session {} was evicted: its locks and leases are released, and "
-                                "its unflushed writes are lost")),
-      session.id()));
-  return event;
+  const std::string text =
+      fmt::format(fmt::runtime(EventWording(
+                      txn, "session {}: what it held passes on, what it did not flush is lost",
+                      "session {} was evicted: its locks and leases are released, and "
+                      "its unflushed writes are lost")),
+                  session.id());
+  return MakeEvent("warning", "SESSION_SHUT_OUT", session.host() + ":" + session.mount_point(),
+                   text);
 }
 
 // In the same command as all that the session held: nothing of it can pass on before the fence is
@@ -94,7 +91,7 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   ASSIGN_OR_RETURN(const std::vector<InodeId> written, WrittenBy(id, txn));
   if (command.close_session().fence()) ShutOut(*session, written, command.time(), txn);
   RETURN_IF_ERROR(txn.EraseAll(schema::ReplyPrefix(id)));
-  RETURN_IF_ERROR(EraseDelegation(id, txn));
+  RETURN_IF_ERROR(txn.EraseAll(schema::DelegationPrefix(id)));
   RETURN_IF_ERROR(EraseAllowances(id, txn));
   RETURN_IF_ERROR(CutItsFiles(written, txn));
   RETURN_IF_ERROR(ReleaseOrphans(id, txn));

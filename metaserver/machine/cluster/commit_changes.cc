@@ -78,10 +78,6 @@ Status ApplyQueuedChange(SessionId session, const v1::QueuedChange& change, v1::
 
 }  // namespace
 
-Status EraseDelegation(SessionId session, MetadataTransaction& txn) {
-  return txn.EraseAll(schema::DelegationPrefix(session));
-}
-
 Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransaction& txn) {
   const v1::CommitChangesRequest& request = command.commit_changes();
   const SessionId session(request.id().session());
@@ -97,7 +93,7 @@ Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransactio
                 request.changes_size(), request.changes(i).inode(), status);
   }
   if (request.release()) {
-    RETURN_IF_ERROR(EraseDelegation(session, txn));
+    RETURN_IF_ERROR(txn.EraseAll(schema::DelegationPrefix(session)));
   } else if (request.has_acquire()) {
     txn.PutBytes(schema::DelegationKey(session, InodeId(request.acquire().directory())), "");
     for (const uint64_t directory : command.also_delegated()) {

@@ -106,12 +106,9 @@ void RecordDamage(const v1::Command& command, v1::ServerRecord& server, Metadata
   if (cause.empty() || server.damage().incarnation() == server.incarnation()) return;
   server.mutable_damage()->set_cause(cause);
   server.mutable_damage()->set_incarnation(server.incarnation());
-  v1::EventRecord event;
-  event.set_severity("warning");
-  event.set_code("DISK_DAMAGED");
-  event.set_subject(fmt::format("disk {}", server.id()));
-  event.set_text(fmt::format("on {}: {}", server.host(), cause));
-  AddEvent(std::move(event), command.time(), txn);
+  AddEvent(MakeEvent("warning", "DISK_DAMAGED", fmt::format("disk {}", server.id()),
+                     fmt::format("on {}: {}", server.host(), cause)),
+           command.time(), txn);
 }
 
 // Nobody fetches the map again because of a stamp.
@@ -119,15 +116,12 @@ void RecordDamage(const v1::Command& command, v1::ServerRecord& server, Metadata
 void RecordFirstJoin(const v1::Command& command, const v1::ServerRecord& server,
                      MetadataTransaction& txn) {
   if (txn.state().cluster_version() < kFaultRecordsClusterVersion) return;
-  v1::EventRecord event;
-  event.set_severity("info");
-  event.set_code("SERVER_JOINED");
-  event.set_subject(server.chunkserver() == server.id()
-                        ? fmt::format("chunkserver {}", server.id())
-                        : fmt::format("disk {} of chunkserver {}", server.id(),
-                                      server.chunkserver()));
-  event.set_text(fmt::format("on {}: it has joined the cluster", server.host()));
-  AddEvent(std::move(event), command.time(), txn);
+  const std::string subject =
+      server.chunkserver() == server.id()
+          ? fmt::format("chunkserver {}", server.id())
+          : fmt::format("disk {} of chunkserver {}", server.id(), server.chunkserver());
+  const std::string text = fmt::format("on {}: it has joined the cluster", server.host());
+  AddEvent(MakeEvent("info", "SERVER_JOINED", subject, text), command.time(), txn);
 }
 
 bool ChangesMap(v1::ServerRecord before, v1::ServerRecord after) {

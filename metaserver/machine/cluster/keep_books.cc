@@ -44,16 +44,12 @@ void CountRows(std::string_view kind, const CountedRows& rows, MetadataTransacti
 }
 
 void AddCountedEvent(const v1::Time& time, MetadataTransaction& txn) {
-  v1::EventRecord event;
-  event.set_severity("info");
-  event.set_code("FILES_COUNTED");
-  event.set_subject("cluster");
-  event.set_text(fmt::format(
+  const std::string text = fmt::format(
       fmt::runtime(EventWording(
           txn, "{} inodes are counted, so 'cairn du' answers at once",
           "initial scan of {} inodes finished; usage totals are available in 'cairn du'")),
-      txn.state().inode_count()));
-  AddEvent(std::move(event), time, txn);
+      txn.state().inode_count());
+  AddEvent(MakeEvent("info", "FILES_COUNTED", "cluster", text), time, txn);
 }
 
 Status GoOnCounting(size_t most_rows, const v1::Time& time, MetadataTransaction& txn) {

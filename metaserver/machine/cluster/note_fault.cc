@@ -7,20 +7,10 @@
 namespace cairn {
 namespace {
 
-v1::EventRecord FaultEvent(const char* severity, const char* code, std::string subject,
-                           std::string text) {
-  v1::EventRecord event;
-  event.set_severity(severity);
-  event.set_code(code);
-  event.set_subject(std::move(subject));
-  event.set_text(std::move(text));
-  return event;
-}
-
 void NoteNewerDisk(const v1::Command& command, MetadataTransaction& txn) {
   const std::string& disk = command.note_fault().newer_disk();
   if (!disk.empty() && txn.state().newer_disk().empty()) {
-    AddEvent(FaultEvent("error", "META_OUTDATED", "metaservers", disk + " has seen newer metadata"),
+    AddEvent(MakeEvent("error", "META_OUTDATED", "metaservers", disk + " has seen newer metadata"),
              command.time(), txn);
   }
   txn.mutable_state().set_newer_disk(disk);
@@ -35,14 +25,14 @@ Status NoteDamagedSource(const v1::Command& command, MetadataTransaction& txn) {
   damage.set_only_copy_groups(damage.only_copy_groups() + source.groups());
   damage.set_scrub_order(server->scrub_order());
   txn.Put(key, *server);
-  AddEvent(FaultEvent("error", "DAMAGED_COPY_USED", fmt::format("disk {}", source.server()),
-                      fmt::format(fmt::runtime(EventWording(
-                                      txn,
-                                      "{} placement groups have no sound copy and go on with this "
-                                      "one; they may have lost synced data",
-                                      "{} placement groups have no healthy copy and now use the "
-                                      "copy on this disk; they may have lost synced data")),
-                                  source.groups())),
+  AddEvent(MakeEvent("error", "DAMAGED_COPY_USED", fmt::format("disk {}", source.server()),
+                     fmt::format(fmt::runtime(EventWording(
+                                     txn,
+                                     "{} placement groups have no sound copy and go on with this "
+                                     "one; they may have lost synced data",
+                                     "{} placement groups have no healthy copy and now use the "
+                                     "copy on this disk; they may have lost synced data")),
+                                 source.groups())),
            command.time(), txn);
   return OkStatus();
 }

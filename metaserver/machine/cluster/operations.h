@@ -15,7 +15,6 @@ Result<v1::Outcome> OpenSession(const v1::Command& command, MetadataTransaction&
 Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction& txn);
 // Runs the changes that a mount has queued. Outcome.inode is the first of the reserved ids.
 Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransaction& txn);
-Status EraseDelegation(SessionId session, MetadataTransaction& txn);
 Result<v1::Outcome> RotateTokenKey(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> ReserveInodes(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> RaiseClusterVersion(const v1::Command& command, MetadataTransaction& txn);

@@ -16,12 +16,9 @@ Result<v1::Outcome> RaiseClusterVersion(const v1::Command& command, MetadataTran
   if (wanted <= current) return outcome;
   txn.mutable_state().set_cluster_version(wanted);
   txn.mutable_state().set_map_version(txn.state().map_version() + 1);
-  v1::EventRecord event;
-  event.set_severity("info");
-  event.set_code("UPGRADE_FINALIZED");
-  event.set_subject("cluster");
-  event.set_text(fmt::format("the cluster version was raised from {} to {}", current, wanted));
-  AddEvent(std::move(event), command.time(), txn);
+  const std::string text =
+      fmt::format("the cluster version was raised from {} to {}", current, wanted);
+  AddEvent(MakeEvent("info", "UPGRADE_FINALIZED", "cluster", text), command.time(), txn);
   return outcome;
 }
 

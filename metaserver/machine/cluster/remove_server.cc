@@ -51,19 +51,16 @@ Status EndGenerations(const std::set<PoolId>& pools, MetadataTransaction& txn) {
 }
 
 v1::EventRecord LossEvent(ServerId server, const Losses& losses, const MetadataTransaction& txn) {
-  v1::EventRecord event;
-  event.set_severity(losses.lost > 0 ? "error" : "warning");
-  event.set_code("LOSS_ACCEPTED");
-  event.set_subject(fmt::format("chunkserver {}", server));
-  event.set_text(
+  const std::string text =
       fmt::format(fmt::runtime(EventWording(
                       txn,
                       "removed for good with the only copies of {} placement groups; {} "
                       "more go on without it once the other copies are back",
                       "permanently removed with the only copies of {} placement groups; {} more "
                       "will resume without it when their other copies are back online")),
-                  losses.lost, losses.doubted));
-  return event;
+                  losses.lost, losses.doubted);
+  return MakeEvent(losses.lost > 0 ? "error" : "warning", "LOSS_ACCEPTED",
+                   fmt::format("chunkserver {}", server), text);
 }
 
 }  // namespace

@@ -28,12 +28,8 @@ constexpr uint64_t kRestoreEraStep = uint64_t{1} << 32;
 
 void AddRestoreEvent(const char* code, std::string text, const v1::Time& time,
                      MetadataTransaction& txn) {
-  v1::EventRecord event;
-  event.set_severity("warning");
-  event.set_code(code);
-  event.set_subject("cluster " + txn.state().cluster_id());
-  event.set_text(std::move(text));
-  AddEvent(std::move(event), time, txn);
+  AddEvent(MakeEvent("warning", code, "cluster " + txn.state().cluster_id(), std::move(text)), time,
+           txn);
 }
 
 // The counters are the backup's; the position in the log and the metaservers are this group's.
@@ -172,7 +168,7 @@ Status RaiseRestoredLayer(InodeId id, const ChunkRuns& more, MetadataTransaction
 // Bytes past the size are treated like those of a mount that died (rule L5). A cut that cannot be
 // recorded yet stays due, and is made before the file grows.
 Status CutRestoredFile(InodeId id, MetadataTransaction& txn) {
-  ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+  ASSIGN_OR_RETURN(auto inode, FindInodeRow(txn, id));
   if (!inode || !IsRegularFile(*inode)) return OkStatus();
   inode->mutable_file()->set_generation(inode->file().generation() + kRestoreGenerationStep);
   RETURN_IF_ERROR(AddExtender(id, kOldClusterSession, {}, txn));

@@ -93,7 +93,7 @@ Status ShowEntries(const v1::Time& now, v1::TreeJobRecord& job, MetadataTransact
 Result<v1::InodeRecord> CheckJobTarget(const v1::TreeJobOrder& order,
                                        const MetadataTransaction& txn) {
   const InodeId id(order.directory());
-  ASSIGN_OR_RETURN(auto directory, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+  ASSIGN_OR_RETURN(auto directory, FindInodeRow(txn, id));
   if (!directory || !IsDirectory(*directory)) {
     return Fail(ErrorCode::kNotFound, "the parent directory of the target was removed");
   }

@@ -45,7 +45,7 @@ Result<InodeToRestore> LoadInodeToRestore(const ReadView& view, const v1::TrashE
   }
   InodeToRestore found{FindTrashedInode(view, inode).value_or(v1::TrashedInode())};
   if (found.kept.has_inode()) return found;
-  ASSIGN_OR_RETURN(auto live, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto live, FindInodeRow(view, inode));
   if (!live || live->is_released()) {
     return Fail(ErrorCode::kCorruption, "inode {} is missing from the trash", inode);
   }

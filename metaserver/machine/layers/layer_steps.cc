@@ -256,7 +256,7 @@ Status RunStepOfLayer(const LayerStep& step, MetadataTransaction& txn) {
 
 Status RunStepOfFile(const v1::Command& command, const LayerStep& step, MetadataTransaction& txn) {
   const InodeId id(step.id());
-  ASSIGN_OR_RETURN(auto file, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+  ASSIGN_OR_RETURN(auto file, FindInodeRow(txn, id));
   if (!file || !IsRegularFile(*file) || file->is_released()) {
     return Status::Error(ErrorCode::kStaleHandle, "inode {} no longer exists", id);
   }

@@ -15,6 +15,16 @@ inline const char* EventWording(const MetadataTransaction& txn, const char* befo
   return txn.state().cluster_version() < 4 ? before_version_4 : current;
 }
 
+inline v1::EventRecord MakeEvent(const char* severity, const char* code, std::string subject,
+                                 std::string text) {
+  v1::EventRecord event;
+  event.set_severity(severity);
+  event.set_code(code);
+  event.set_subject(std::move(subject));
+  event.set_text(std::move(text));
+  return event;
+}
+
 // Gives the event its sequence and `time`.
 inline void AddEvent(v1::EventRecord event, const v1::Time& time, MetadataTransaction& txn) {
   const uint64_t sequence = txn.state().next_event() + 1;

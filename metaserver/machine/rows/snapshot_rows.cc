@@ -97,7 +97,7 @@ Status CheckSnapshotName(std::string_view name) {
 
 Result<bool> LiesInTree(const ReadView& view, InodeId inode, InodeId directory) {
   if (inode == directory) return true;
-  ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, inode));
   if (!record || record->attributes().links() == 0) return false;
   std::vector<InodeId> above{InodeId(record->parent())};
   if (!IsDirectory(*record)) {

@@ -61,11 +61,12 @@ uint64_t BornOf(const v1::SavedRow& row) {
 Result<std::optional<v1::SavedRow>> FindSavedRow(const ReadView& live, std::string_view key,
                                                  uint64_t era) {
   std::optional<v1::SavedRow> found;
-  RETURN_IF_ERROR(ScanRows<v1::SavedRow>(live, SavedRowPrefix(key), SavedRowKey(key, era + 1),
-                                         [&](std::string_view, v1::SavedRow row) {
-                                           if (BornOf(row) <= era) found = std::move(row);
-                                           return false;
-                                         }));
+  const auto visit = [&](std::string_view, v1::SavedRow row) {
+    if (BornOf(row) <= era) found = std::move(row);
+    return false;
+  };
+  RETURN_IF_ERROR(
+      ScanRows<v1::SavedRow>(live, SavedRowPrefix(key), SavedRowKey(key, era + 1), visit));
   return found;
 }
 
@@ -206,7 +207,7 @@ Status ScanPastEntries(const ReadView& live, const v1::SnapshotRow& snapshot,
 
 Result<std::optional<v1::InodeRecord>> FindDirectoryWithSnapshots(const ReadView& live,
                                                                   InodeId inode) {
-  ASSIGN_OR_RETURN(auto directory, LoadRow<v1::InodeRecord>(live, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto directory, FindInodeRow(live, inode));
   if (directory && directory->attributes().snapshots() == 0) return std::nullopt;
   return directory;
 }

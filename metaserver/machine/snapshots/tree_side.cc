@@ -20,7 +20,7 @@ bool HoldsItsOnlyName(const v1::InodeRecord& inode) {
 }  // namespace
 
 Result<std::optional<v1::InodeRecord>> TreeSide::Find(InodeId inode) const {
-  return LoadRow<v1::InodeRecord>(view_, schema::InodeKey(NumberOf(inode)));
+  return FindInodeRow(view_, NumberOf(inode));
 }
 
 TreeSide::Place TreeSide::PlaceOf(const v1::InodeRecord& directory, const Place& above) const {
@@ -81,12 +81,11 @@ Result<std::vector<std::string>> TreeSide::FindPaths(const v1::InodeRecord& inod
   for (const InodeId directory : directories) {
     ASSIGN_OR_RETURN(const std::optional<std::string> prefix, FindPrefix(directory));
     if (!prefix) continue;
-    RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view_, schema::DentryPrefix(directory),
-                                               [&](auto, const auto& entry) {
-                                                 if (entry.inode() == inode.attributes().inode())
-                                                   paths.push_back(*prefix + entry.name());
-                                                 return paths.size() < inode.attributes().links();
-                                               }));
+    const auto visit = [&](auto, const auto& entry) {
+      if (entry.inode() == inode.attributes().inode()) paths.push_back(*prefix + entry.name());
+      return paths.size() < inode.attributes().links();
+    };
+    RETURN_IF_ERROR(ScanRows<v1::DentryRecord>(view_, schema::DentryPrefix(directory), visit));
   }
   return paths;
 }

@@ -25,7 +25,7 @@ constexpr size_t kMostUsersOfTree = 1000;
 Status HoldIfInTree(TransactionRun& run, InodeId top, InodeId inode,
                     std::vector<v1::InodeRecord>& found) {
   if (found.size() == kMostUsersOfTree) return OkStatus();
-  ASSIGN_OR_RETURN(auto record, LoadRow<v1::InodeRecord>(run.txn(), schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto record, FindInodeRow(run.txn(), inode));
   if (!record) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<InodeId> tops, FindFrozenTops(run.txn(), *record));
   if (std::ranges::count(tops, top) == 0) return OkStatus();

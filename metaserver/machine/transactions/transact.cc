@@ -84,7 +84,7 @@ Result<bool> ConditionHolds(TransactionRun& run, const v1::Condition& condition)
 Status DescribeResult(const MetadataTransaction& txn, v1::StepResult& result) {
   if (result.inode() == 0) return OkStatus();
   const InodeId id(result.inode());
-  ASSIGN_OR_RETURN(const auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+  ASSIGN_OR_RETURN(const auto inode, FindInodeRow(txn, id));
   if (!inode) return OkStatus();
   result.set_tag(TagOf(inode->attributes(), txn.state()));
   result.set_mode(inode->attributes().mode());

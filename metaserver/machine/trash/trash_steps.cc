@@ -123,12 +123,8 @@ Status PurgeTrash(const v1::Command& command, MetadataTransaction& txn) {
   if (purge.has_suspend()) TrashBooksOf(txn).set_is_suspended(purge.suspend());
   if (purge.has_live_peak()) *TrashBooksOf(txn).mutable_live_peak() = purge.live_peak();
   if (!purge.event().empty()) {
-    v1::EventRecord event;
-    event.set_severity("warning");
-    event.set_code("TRASH_GIVES_WAY");
-    event.set_subject("cluster");
-    event.set_text(purge.event());
-    AddEvent(std::move(event), command.time(), txn);
+    AddEvent(MakeEvent("warning", "TRASH_GIVES_WAY", "cluster", purge.event()), command.time(),
+             txn);
   }
   for (const v1::TrashCommand::Erase::Entry& victim : purge.victims()) {
     PurgeFileOfEntry(InodeId(victim.directory()), victim.name(), victim.id(), txn);

@@ -29,7 +29,7 @@ Result<std::vector<InodeId>> FindLinkedIncomplete(const ReadView& view, InodeId 
   };
   std::vector<InodeId> found;
   const auto examine = [&](InodeId inode) -> Status {
-    ASSIGN_OR_RETURN(const auto file, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+    ASSIGN_OR_RETURN(const auto file, FindInodeRow(view, inode));
     if (!file || is_inside(InodeId(file->parent()))) return OkStatus();
     ASSIGN_OR_RETURN(const std::vector<InodeId> parents, FindAllParents(view, *file));
     if (std::ranges::any_of(parents, is_inside)) found.push_back(inode);

@@ -74,7 +74,7 @@ Result<std::map<InodeId, FileChunks>> LoadFiles(const ReadView& view,
     ASSIGN_OR_RETURN(const auto layer, FindLayer(view, number));
     std::optional<v1::InodeRecord> inode;
     if (!layer && !IsInSnapshot(number)) {
-      ASSIGN_OR_RETURN(inode, LoadRow<v1::InodeRecord>(view, schema::InodeKey(number)));
+      ASSIGN_OR_RETURN(inode, FindInodeRow(view, number));
     }
     ASSIGN_OR_RETURN(
         std::optional<FileChunks> file,

@@ -8,6 +8,7 @@
 #include "common/disk_room.h"
 #include "metaserver/leader/disks/cluster_shape.h"
 #include "metaserver/leader/disks/repair_state.h"
+#include "metaserver/machine/rows/add_event.h"
 #include "metaserver/reports/health/ailing_health.h"
 #include "metaserver/runtime/chunkserver_disks.h"
 #include "metaserver/runtime/outcome.h"
@@ -50,11 +51,8 @@ std::string ServerDownText(const std::string& host, uint64_t held_bytes) {
 
 void AddEventTo(v1::Command& command, const char* severity, const char* code, std::string subject,
                 std::string text) {
-  v1::EventRecord& event = *command.mutable_note_repair()->add_events();
-  event.set_severity(severity);
-  event.set_code(code);
-  event.set_subject(std::move(subject));
-  event.set_text(std::move(text));
+  *command.mutable_note_repair()->add_events() =
+      MakeEvent(severity, code, std::move(subject), std::move(text));
 }
 
 Status Timeline::ReplayEvents() {

@@ -42,7 +42,7 @@ void PathFinder::Search(std::set<InodeId> wanted) {
   while (!wanted.empty() && left_ > 0) {
     std::map<InodeId, std::set<InodeId>> by_directory;
     for (const InodeId inode : wanted) {
-      const auto record = LoadRow<v1::InodeRecord>(view_, schema::InodeKey(inode));
+      const auto record = FindInodeRow(view_, inode);
       if (record && *record) by_directory[InodeId((*record)->parent())].insert(inode);
     }
     wanted.clear();
@@ -55,15 +55,14 @@ void PathFinder::Search(std::set<InodeId> wanted) {
 }
 
 void PathFinder::SearchIn(InodeId directory, std::set<InodeId> wanted) {
-  (void)ScanRows<v1::DentryRecord>(view_, schema::DentryPrefix(directory),
-                                   [&](std::string_view, const v1::DentryRecord& entry) {
-                                     if (wanted.empty() || left_ == 0) return false;
-                                     --left_;
-                                     const InodeId inode(entry.inode());
-                                     if (wanted.erase(inode) > 0)
-                                       entries_[inode] = {directory, Printable(entry.name())};
-                                     return true;
-                                   });
+  const auto visit = [&](std::string_view, const v1::DentryRecord& entry) {
+    if (wanted.empty() || left_ == 0) return false;
+    --left_;
+    const InodeId inode(entry.inode());
+    if (wanted.erase(inode) > 0) entries_[inode] = {directory, Printable(entry.name())};
+    return true;
+  };
+  (void)ScanRows<v1::DentryRecord>(view_, schema::DentryPrefix(directory), visit);
 }
 
 std::string PathFinder::PathOf(InodeId file) const {

@@ -67,7 +67,7 @@ Result<v1::WhereResponse> FindWhere(const v1::WhereRequest& request, const ReadV
                                     const MapSnapshot& map) {
   ASSIGN_OR_RETURN(const InodeId inode,
                    FindInode(view, InodeId(request.inode()), request.path()));
-  ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, inode));
   if (!record) return Fail(ErrorCode::kNotFound, "inode {} does not exist", inode);
   v1::WhereResponse response;
   *response.mutable_attributes() = record->attributes();
