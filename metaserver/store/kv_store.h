@@ -25,7 +25,6 @@ class KvStore {
   virtual void Discard() {}
 };
 
-std::unique_ptr<KvStore> MakeMemoryStore();
 // `unclean_boot`: the machine booted since the store was closed cleanly (rule M2).
 Result<std::unique_ptr<KvStore>> OpenLevelDbStore(const std::string& directory, bool unclean_boot);
 

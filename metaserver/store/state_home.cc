@@ -12,13 +12,6 @@ constexpr std::string_view kFirstName = "state";
 constexpr std::string_view kNumbered = "state-";
 constexpr std::string_view kCurrent = "state-current";
 
-class MemoryHome final : public StateHome {
- public:
-  Result<std::unique_ptr<KvStore>> Open() override { return MakeMemoryStore(); }
-  Result<std::unique_ptr<KvStore>> BeginAnother() override { return MakeMemoryStore(); }
-  Status Switch() override { return OkStatus(); }
-};
-
 // 0 is "state", the first store; 7 is "state-7".
 std::optional<uint64_t> NumberOf(std::string_view name) {
   if (name == kFirstName) return 0;
@@ -119,10 +112,6 @@ class LevelDbHome final : public StateHome {
 };
 
 }  // namespace
-
-std::unique_ptr<StateHome> MakeMemoryHome() {
-  return std::make_unique<MemoryHome>();
-}
 
 std::unique_ptr<StateHome> MakeLevelDbHome(std::string directory, FileSystem& files,
                                            bool unclean_boot, StoreOpener open) {

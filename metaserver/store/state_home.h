@@ -26,7 +26,6 @@ class StateHome {
   virtual Status Switch() = 0;
 };
 
-std::unique_ptr<StateHome> MakeMemoryHome();
 using StoreOpener = std::function<Result<std::unique_ptr<KvStore>>(const std::string&, bool)>;
 // In `directory`: one LevelDB per store, and the file state-current that names the current one.
 // `unclean_boot`: the machine booted since it was closed cleanly (rule M2). `files` must outlive

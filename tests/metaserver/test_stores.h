@@ -10,6 +10,7 @@
 #include <string>
 
 #include "metaserver/store/kv_store.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 

@@ -5,6 +5,7 @@
 #include "metaserver/machine/apply/apply.h"
 #include "metaserver/store/kv_store.h"
 #include "namespace/rows/rows.h"
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/simulation/harness_bug.h"
 #include "tests/simulation/hash_bytes.h"
 #include "tests/simulation/request_id.h"

@@ -15,6 +15,7 @@
 #include "tests/common/require.h"
 #include "tests/common/short_disk.h"
 #include "tests/common/shortage_matrix.h"
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/metaserver/test_stores.h"
 #include "tests/simulation/random.h"
 

@@ -14,6 +14,7 @@
 #include "metaserver/leader/transactions/coordination.h"
 #include "namespace/rows/scan_rows.h"
 #include "tests/metaserver/api/metadata/service_test.h"
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/support/new_cluster.h"
 
 namespace cairn::testing {

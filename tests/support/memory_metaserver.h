@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "metaserver/api/metadata/metadata_service.h"
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/support/memory_log.h"
 #include "tests/support/new_cluster.h"
 

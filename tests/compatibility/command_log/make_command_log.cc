@@ -7,6 +7,7 @@
 
 #include "tests/compatibility/command_log/command_kinds.h"
 #include "tests/compatibility/command_log/command_log.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 namespace {

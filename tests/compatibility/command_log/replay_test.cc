@@ -7,6 +7,7 @@
 #include "common/cluster_version.h"
 #include "tests/compatibility/command_log/command_kinds.h"
 #include "tests/compatibility/command_log/command_log.h"
+#include "tests/metaserver/store/memory_store.h"
 
 #ifndef CAIRN_COMMAND_LOGS
 #define CAIRN_COMMAND_LOGS "tests/compatibility/command_log/logs"

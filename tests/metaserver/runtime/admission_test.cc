@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "rpc/chunk_token.h"
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/support/memory_log.h"
 #include "tests/support/new_cluster.h"
 

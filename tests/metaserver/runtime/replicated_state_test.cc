@@ -10,6 +10,7 @@
 #include "namespace/rows/rows.h"
 #include "namespace/rows/state_hash.h"
 #include "tests/common/require.h"
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/metaserver/test_stores.h"
 #include "tests/support/memory_log.h"
 #include "tests/support/new_cluster.h"

@@ -6,6 +6,7 @@
 #include "metaserver/runtime/replicated_state.h"
 #include "metaserver/store/kv_store.h"
 #include "namespace/rows/schema.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn {
 namespace {

@@ -1,3 +1,5 @@
+#include "tests/metaserver/store/memory_store.h"
+
 #include <gtest/gtest.h>
 
 #include "metaserver/store/kv_store.h"

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "metaserver/store/kv_store.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 namespace {

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "tests/metaserver/machine/apply/namespace.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 namespace {

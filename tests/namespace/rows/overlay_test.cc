@@ -7,6 +7,7 @@
 
 #include "metaserver/store/kv_store.h"
 #include "tests/metaserver/seed.h"
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/metaserver/test_stores.h"
 
 namespace cairn::testing {

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "metaserver/store/kv_store.h"
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/metaserver/test_stores.h"
 
 namespace cairn::testing {

@@ -10,6 +10,7 @@
 #include "namespace/operations/delegable.h"
 #include "namespace/rows/schema.h"
 #include "tests/metaserver/machine/apply/walk.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::delegation_simulation {
 

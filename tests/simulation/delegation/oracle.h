@@ -12,6 +12,7 @@
 #include "cairn/v1/command.pb.h"
 #include "metaserver/runtime/replicated_state.h"
 #include "metaserver/store/kv_store.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::delegation_simulation {
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/metaserver/store/memory_store.h"
 #include "tests/support/memory_log.h"
 #include "tests/support/new_cluster.h"
 

@@ -1,6 +1,7 @@
 #include "tests/metaserver/api/metadata/service_test.h"
 
 #include "tests/common/require.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 

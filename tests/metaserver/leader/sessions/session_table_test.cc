@@ -5,6 +5,7 @@
 
 #include "metaserver/store/kv_store.h"
 #include "namespace/rows/schema.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 

@@ -6,6 +6,7 @@
 
 #include "tests/metaserver/machine/apply/namespace.h"
 #include "tests/metaserver/seed.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 

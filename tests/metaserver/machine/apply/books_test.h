@@ -8,6 +8,7 @@
 #include "metaserver/machine/feed/feed_reader.h"
 #include "tests/metaserver/machine/apply/namespace.h"
 #include "tests/metaserver/machine/apply/walk.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 

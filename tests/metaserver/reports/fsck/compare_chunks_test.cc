@@ -5,6 +5,7 @@
 
 #include "metaserver/reports/fsck/stored_listings.h"
 #include "namespace/locate.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn {
 namespace {

@@ -9,6 +9,7 @@
 #include "cairn/v1/records.pb.h"
 #include "metaserver/store/kv_store.h"
 #include "namespace/rows/schema.h"
+#include "tests/metaserver/store/memory_store.h"
 
 namespace cairn::testing {
 

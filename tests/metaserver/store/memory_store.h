@@ -1,15 +1,17 @@
 // An ordered map behind the store's interface, for the simulator and for tests. A view copies the
 // map the first time something is written while it lives.
+#pragma once
+
 #include <map>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "metaserver/store/kv_store.h"
+#include "metaserver/store/state_home.h"
 
 namespace cairn {
 
-namespace {
+namespace memory_store {
 
 using Rows = std::map<std::string, std::string, std::less<>>;
 
@@ -42,7 +44,7 @@ class MemoryStore final : public KvStore {
     return std::make_unique<MemoryView>(rows_);
   }
 
-  Status Write(const RowChanges& changes, bool) override {
+  Status Write(const RowChanges& changes, bool /*sync*/) override {
     absl::MutexLock lock(&mu_);
     if (rows_.use_count() > 1) rows_ = std::make_shared<Rows>(*rows_);
     for (const auto& [key, value] : changes) {
@@ -56,10 +58,21 @@ class MemoryStore final : public KvStore {
   std::shared_ptr<Rows> rows_ ABSL_GUARDED_BY(mu_) = std::make_shared<Rows>();
 };
 
-}  // namespace
+}  // namespace memory_store
 
-std::unique_ptr<KvStore> MakeMemoryStore() {
-  return std::make_unique<MemoryStore>();
+inline std::unique_ptr<KvStore> MakeMemoryStore() {
+  return std::make_unique<memory_store::MemoryStore>();
+}
+
+inline std::unique_ptr<StateHome> MakeMemoryHome() {
+  class MemoryHome final : public StateHome {
+   public:
+    Result<std::unique_ptr<KvStore>> Open() override { return MakeMemoryStore(); }
+    Result<std::unique_ptr<KvStore>> BeginAnother() override { return MakeMemoryStore(); }
+    Status Switch() override { return OkStatus(); }
+  };
+
+  return std::make_unique<MemoryHome>();
 }
 
 }  // namespace cairn
