@@ -8,7 +8,7 @@
 namespace cairn {
 namespace {
 
-// Heartbeats wake the thread. These looks are for deadlines, and for disks that have gone.
+// Heartbeats wake the task. These looks are for deadlines, and for disks that have gone.
 constexpr Duration kEraLookForWaiters = std::chrono::milliseconds(50);
 constexpr Duration kEraLook = std::chrono::milliseconds(500);
 constexpr Duration kPromptAgainAfter = std::chrono::milliseconds(250);

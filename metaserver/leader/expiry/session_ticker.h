@@ -26,7 +26,7 @@ class SessionTicker {
     TokenIssuer* tokens;
     LockRelease* locks;
     const MetadataGuard* guard;
-    // Returns up to which fence all have passed (cluster/fence_watch.h).
+    // Returns up to which fence all have passed (../disks/fence_watch.h).
     std::function<uint64_t()> passed_fences;
   };
 

@@ -15,7 +15,7 @@ inline Status PowerWasLost() {
   return {ErrorCode::kIoError, "disks lost power before the data was flushed"};
 }
 
-// Thread-safe. No call blocks. cluster/era_watch.h has the implementation.
+// Thread-safe. No call blocks. ../disks/era_watch.h has the implementation.
 class Eras {
  public:
   enum class Stage {

@@ -115,7 +115,7 @@ Duration Expirer::CollectDue(const ReadView& view, v1::TimerKind kind, uint64_t 
   const auto collect = [&](std::string_view key, const v1::TimerRecord& timer) {
     const uint64_t due_ms = DueTimeIn(key);
     first = std::min(first, due_ms);
-    // The end of a batch wakes the thread earlier.
+    // The end of a batch wakes the task earlier.
     pause = std::min(pause, due_ms > now_ms ? TimeUntil(due_ms, now_ms) : kPauseAfterFailedBatch);
     if (due_ms > now_ms) return false;
     if (!has_grace || timer.set_ms() > grace_began_ms_) {

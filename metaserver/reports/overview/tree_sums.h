@@ -1,6 +1,6 @@
 // Counts the files and bytes below a directory, a page at a time. Pure.
 //
-// It serves `cairn du --walk`, and clusters that keep no sums yet (metaserver/books).
+// It serves `cairn du --walk`, and clusters that keep no sums yet (metaserver/machine/usage).
 #pragma once
 
 #include "cairn/v1/monitoring.pb.h"
