@@ -83,9 +83,8 @@ AdminServiceParts MetaserverServices::AdminParts() {
           [this](SessionId id) { return core_.sessions.OpenFiles(id); },
           [this](SessionId id) { return core_.sessions.Silence(id); },
           [this](SessionId id) { return core_.leases.LeasesOf(id); },
-          [this] { return core_.sessions.Troubles(); },
+          &core_.sessions,
           parts_.tls,
-          [this] { return core_.sessions.Certificates(); },
           &census_,
           &core_.space_census,
           [this] { return core_.snapshots.schedules().Troubles(); },
@@ -108,8 +107,7 @@ void MetaserverServices::AskLeaderForRevision(
     const std::function<void(const Result<uint64_t>&)>& done) {
   const auto finish = [done](const Result<RawReply>& reply) {
     if (!reply) return done(Fail(reply.error()));
-    const Result<v1::FeedStatus> feed = reply->Parse<v1::FeedStatus>();
-    feed ? done(feed->newest()) : done(Fail(feed.error()));
+    done(reply->Parse<v1::FeedStatus>().map(&v1::FeedStatus::newest));
   };
   const std::shared_ptr<Channel> leader = ChannelToOtherLeader();
   if (leader == nullptr)

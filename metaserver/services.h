@@ -56,7 +56,7 @@ class MetaserverServices {
   ThreadPool pool_removals_{"pool-removal"};
   BooksAdmin accounting_{core_.state};
   BackupService backups_;
-  OverviewService overviews_{AdminParts(), core_.sessions};
+  OverviewService overviews_{AdminParts()};
   Dashboard dashboard_;
   Diagnostics diagnostics_;
 };

@@ -1,7 +1,6 @@
 #include "metaserver/placement/plan_groups.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "common/hash.h"

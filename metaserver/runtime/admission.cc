@@ -1,7 +1,6 @@
 #include "metaserver/runtime/admission.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "namespace/rows/scan_rows.h"
 #include "rpc/chunk_token.h"

@@ -1,7 +1,6 @@
 #include "metaserver/runtime/map_cache.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "absl/container/inlined_vector.h"

@@ -3,7 +3,6 @@
 #include "common/cluster_version.h"
 #include "namespace/operations/operations.h"
 #include "namespace/rows/rows.h"
-#include "namespace/rows/schema.h"
 
 namespace cairn {
 

@@ -15,7 +15,7 @@ namespace {
 Result<std::set<uint64_t>> AllSessions(const MetadataTransaction& txn) {
   std::set<uint64_t> sessions;
   RETURN_IF_ERROR(
-      ForEachRawRow(txn, schema::kSessionPrefix, [&](std::string_view key, std::string_view) {
+      VisitRawRows(txn, schema::kSessionPrefix, [&](std::string_view key, std::string_view) {
         sessions.insert(schema::KeyNumber(key.substr(1)));
       }));
   return sessions;

@@ -146,12 +146,12 @@ Result<v1::ListXattrsResponse> ListXattrNames(const ReadView& view,
   if (!attributes.access_acl().empty()) response.add_names(std::string(kAccessAclName));
   if (!attributes.default_acl().empty()) response.add_names(std::string(kDefaultAclName));
   if (attributes.xattrs() == 0) return response;
-  RETURN_IF_ERROR(ForEachRow<v1::XattrRecord>(
-      view, schema::XattrPrefix(InodeId(attributes.inode())), [&](auto, v1::XattrRecord row) {
-        if (ListsXattr(request.caller(), row.name())) {
-          response.add_names(std::move(*row.mutable_name()));
-        }
-      }));
+  RETURN_IF_ERROR(VisitRows<v1::XattrRecord>(view, schema::XattrPrefix(InodeId(attributes.inode())),
+                                             [&](auto, v1::XattrRecord row) {
+                                               if (ListsXattr(request.caller(), row.name())) {
+                                                 response.add_names(std::move(*row.mutable_name()));
+                                               }
+                                             }));
   return response;
 }
 

@@ -28,7 +28,7 @@ Status PutXattr(std::string_view name, std::string_view value, v1::InodeRecord& 
   sizes.Add(name, value);
   bool replaces = false;
   if (attributes.xattrs() > 0) {
-    RETURN_IF_ERROR(ForEachRow<v1::XattrRecord>(
+    RETURN_IF_ERROR(VisitRows<v1::XattrRecord>(
         txn, schema::XattrPrefix(id), [&](auto, const v1::XattrRecord& row) {
           row.name() == name ? void(replaces = true) : sizes.Add(row.name(), row.value());
         }));

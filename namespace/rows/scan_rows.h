@@ -32,7 +32,7 @@ Status ScanRows(const ReadView& view, std::string_view prefix, const Visit& visi
 
 // Calls `visit(key, row)` for all of them.
 template <typename Row, typename Visit>
-Status ForEachRow(const ReadView& view, std::string_view prefix, const Visit& visit) {
+Status VisitRows(const ReadView& view, std::string_view prefix, const Visit& visit) {
   return ScanRows<Row>(view, prefix, [&](std::string_view key, Row&& row) {
     visit(key, std::move(row));
     return true;
@@ -41,7 +41,7 @@ Status ForEachRow(const ReadView& view, std::string_view prefix, const Visit& vi
 
 // Calls `visit(key, bytes)` for all of them.
 template <typename Visit>
-Status ForEachRawRow(const ReadView& view, std::string_view prefix, const Visit& visit) {
+Status VisitRawRows(const ReadView& view, std::string_view prefix, const Visit& visit) {
   return view.Scan(prefix, prefix, [&](std::string_view key, std::string_view value) {
     visit(key, value);
     return true;
@@ -66,7 +66,7 @@ Result<std::vector<Value>> LoadKeys(const ReadView& view, std::string_view prefi
                                     Value (*parse)(std::string_view)) {
   std::vector<Value> values;
   const auto add = [&](std::string_view key, auto) { values.push_back(parse(key)); };
-  RETURN_IF_ERROR(ForEachRawRow(view, prefix, add));
+  RETURN_IF_ERROR(VisitRawRows(view, prefix, add));
   return values;
 }
 

@@ -44,7 +44,7 @@ Result<uint64_t> HashAfter(uint64_t hash, const ReadView& before, const RowChang
 Result<uint64_t> HashOf(const ReadView& view) {
   const std::string state_key = schema::StateKey();
   uint64_t hash = 0;
-  RETURN_IF_ERROR(ForEachRawRow(view, "", [&](std::string_view key, std::string_view value) {
+  RETURN_IF_ERROR(VisitRawRows(view, "", [&](std::string_view key, std::string_view value) {
     if (key != state_key) hash += RowHash(key, value);
   }));
   return hash;

@@ -56,7 +56,7 @@ Result<std::optional<std::string>> MetadataTransaction::Get(std::string_view key
 
 Status MetadataTransaction::EraseAll(std::string_view prefix) {
   std::vector<std::string> keys;
-  RETURN_IF_ERROR(ForEachRawRow(*this, prefix, [&](auto key, auto) { keys.emplace_back(key); }));
+  RETURN_IF_ERROR(VisitRawRows(*this, prefix, [&](auto key, auto) { keys.emplace_back(key); }));
   for (std::string& key : keys) Erase(std::move(key));
   return OkStatus();
 }
@@ -137,18 +137,9 @@ void MetadataTransaction::RemoveInode(const v1::InodeRecord& inode) {
     state_.set_file_bytes(state_.file_bytes() - inode.attributes().size());
     Erase(schema::TrimKey(id));
   }
-  if (inode.attributes().xattrs() > 0) EraseAll(schema::XattrPrefix(id));
+  // An error of the store is remembered, as any is.
+  if (inode.attributes().xattrs() > 0) (void)EraseAll(schema::XattrPrefix(id)).ok();
   Erase(schema::InodeKey(id));
-}
-
-// An error of the store is remembered, as any is.
-void MetadataTransaction::EraseAll(const std::string& prefix) {
-  std::vector<std::string> keys;
-  (void)Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
-    keys.emplace_back(key);
-    return true;
-  });
-  for (std::string& key : keys) Erase(std::move(key));
 }
 
 void MetadataTransaction::AddEntry(InodeId parent, std::string_view name, InodeId child,

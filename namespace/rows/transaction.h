@@ -123,7 +123,6 @@ class MetadataTransaction final : public ReadView {
  private:
   MetadataTransaction(const ReadView& base, v1::StateRecord state)
       : base_(&base), rows_(base), state_(state), marked_state_(std::move(state)) {}
-  void EraseAll(const std::string& prefix);
   // Tells the observer of rows, and returns how the inode was.
   std::optional<InodeSummary> BeginInodeChange(InodeId inode, v1::InodeRecord* next);
   void PutInode(v1::InodeRecord& inode, const std::optional<InodeSummary>& before);

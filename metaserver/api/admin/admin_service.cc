@@ -18,7 +18,6 @@
 #include "metaserver/reports/search/file_census.h"
 #include "metaserver/reports/search/lock_listing.h"
 #include "metaserver/reports/search/where.h"
-#include "metaserver/runtime/outcome.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 #include "rpc/rights.h"
@@ -76,7 +75,7 @@ std::vector<v1::HealthItem> JudgeCertificates(const AdminServiceParts& parts,
   std::vector<CertificateInUse> all;
   if (parts.state->Serves()) {
     all = ReportedCertificates(map, LookAtServers(map, *parts.registry), *parts.state->View(),
-                               parts.mount_certificates());
+                               parts.sessions->Certificates());
   }
   const std::string self = fmt::format("metaserver {}", parts.directory->identity().server);
   all.insert(all.begin(), CertificateInUse{self, parts.tls->expiry()});
@@ -233,7 +232,8 @@ Result<v1::GetHealthResponse> DescribeHealth(const AdminServiceParts& parts) {
   if (std::string trouble = parts.trash_trouble ? parts.trash_trouble() : ""; !trouble.empty()) {
     *response.add_items() = MakeHealthItem(HealthCode::kTrashPurgedEarly, "trash", trouble);
   }
-  if (parts.troubles) add(DiagnoseMounts(*parts.state->View(), parts.troubles()));
+  if (parts.sessions != nullptr)
+    add(DiagnoseMounts(*parts.state->View(), parts.sessions->Troubles()));
   return response;
 }
 

@@ -12,6 +12,7 @@
 #include "common/fault_plan.h"
 #include "metaserver/leader/disks/server_registry.h"
 #include "metaserver/leader/group/metaserver_group.h"
+#include "metaserver/leader/sessions/session_table.h"
 #include "metaserver/leader/snapshots/held_space.h"
 #include "metaserver/reports/health/certificate_health.h"
 #include "metaserver/reports/health/mount_health.h"
@@ -40,10 +41,8 @@ struct AdminServiceParts {
   // How long the leader has not heard of it.
   std::function<Duration(SessionId)> silence;
   std::function<uint64_t(SessionId)> leases;
-  // What mounts say of servers they cannot work with.
-  std::function<MountTroubles()> troubles = nullptr;
+  const SessionTable* sessions = nullptr;  // null: mounts are not judged
   const TlsContext* tls = nullptr;  // null: certificates are not judged
-  std::function<MountCertificates()> mount_certificates = nullptr;
   FileCensus* census = nullptr;  // null: health names no files
   RoomCensus* room = nullptr;    // null: quotas are not judged
   // Why schedules of snapshots have failed, by their directories.

@@ -3,12 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/cluster_version.h"
 #include "metaserver/api/admin/handlers.h"
 #include "metaserver/leader/accounting/accounting_task.h"
 #include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/usage/readiness.h"
-#include "metaserver/runtime/outcome.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {

@@ -1,6 +1,5 @@
 #include "metaserver/api/admin/cluster_birth.h"
 
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>

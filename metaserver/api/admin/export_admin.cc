@@ -10,7 +10,6 @@
 #include "metaserver/api/admin/handlers.h"
 #include "metaserver/leader/access/export_scope.h"
 #include "metaserver/reports/search/where.h"
-#include "metaserver/runtime/outcome.h"
 #include "namespace/rows/scan_rows.h"
 #include "rpc/roles.h"
 

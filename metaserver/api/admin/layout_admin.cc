@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <utility>
 
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
@@ -12,7 +11,6 @@
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/reports/search/where.h"
 #include "metaserver/runtime/map_pages.h"
-#include "metaserver/runtime/outcome.h"
 
 namespace cairn {
 namespace {

@@ -1,6 +1,5 @@
 #include "metaserver/api/admin/lock_admin.h"
 
-#include <memory>
 #include <utility>
 
 #include "cairn/v1/admin.pb.h"
@@ -8,7 +7,6 @@
 #include "common/logging.h"
 #include "metaserver/api/admin/handlers.h"
 #include "metaserver/reports/search/lock_listing.h"
-#include "metaserver/runtime/outcome.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {

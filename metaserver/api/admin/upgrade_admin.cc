@@ -5,7 +5,6 @@
 #include "common/cluster_version.h"
 #include "common/logging.h"
 #include "metaserver/api/admin/handlers.h"
-#include "metaserver/runtime/outcome.h"
 
 namespace cairn {
 namespace {

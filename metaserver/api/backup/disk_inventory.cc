@@ -1,6 +1,5 @@
 #include "metaserver/api/backup/disk_inventory.h"
 
-#include <memory>
 #include <utility>
 
 #include "metaserver/runtime/countdown.h"

@@ -60,12 +60,11 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
   }
   const auto space = ClusterResources(*parts_.state, *parts_.maps, *parts_.registry).CurrentSpace();
   if (space) overview.set_room_bytes(space->available_bytes);
-  *overview.mutable_activity() = ListActivity(overview.status(), sessions_.Activity(), servers);
-  if (const auto room = parts_.room != nullptr ? parts_.room->Get() : nullptr) {
+  *overview.mutable_activity() =
+      ListActivity(overview.status(), parts_.sessions->Activity(), servers);
+  if (const auto room = parts_.room->Get()) {
     *overview.mutable_room() = *room;
-    if (parts_.held_space != nullptr) {
-      AddLargestSnapshots(*parts_.state->View(), *parts_.held_space, *overview.mutable_room());
-    }
+    AddLargestSnapshots(*parts_.state->View(), *parts_.held_space, *overview.mutable_room());
   }
   AddQueues(*parts_.state->View(), parts_.state->Now(), overview);
   overview.set_led(true);
@@ -75,7 +74,7 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
 Result<v1::GetActivityResponse> OverviewService::BuildActivity() const {
   ASSIGN_OR_RETURN(const v1::GetStatusResponse status, DescribeStatus(parts_));
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps->Get());
-  const MountReports reports = sessions_.Activity(/*with_inodes=*/true);
+  const MountReports reports = parts_.sessions->Activity(/*with_inodes=*/true);
   v1::GetActivityResponse activity =
       ListActivity(status, reports, LookAtServers(*map, *parts_.registry));
   AddDirectoryActivity(*parts_.state->View(), reports, activity);
@@ -93,7 +92,7 @@ Result<v1::SearchFilesResponse> OverviewService::Search(
 void OverviewService::TakeSample() {
   v1::HistorySample sample;
   sample.set_time(parts_.clock->WallNow().seconds);
-  *sample.mutable_rates() = TotalRates(sessions_.Activity());
+  *sample.mutable_rates() = TotalRates(parts_.sessions->Activity());
   const auto repair = LoadRow<v1::RepairRecord>(*parts_.state->View(), schema::RepairKey());
   if (repair && *repair) {
     sample.set_repair_bytes_per_second(static_cast<double>((*repair)->bytes_per_second()));

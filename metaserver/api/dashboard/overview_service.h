@@ -6,17 +6,15 @@
 #include "cairn/v1/admin.pb.h"
 #include "common/thread_pool.h"
 #include "metaserver/api/admin/admin_service.h"
-#include "metaserver/leader/sessions/session_table.h"
 #include "metaserver/reports/overview/activity.h"
 #include "metaserver/reports/overview/history.h"
 
 namespace cairn {
 
-// Thread-safe. Its parts must outlive it.
+// Thread-safe. It needs all its parts, which must outlive it.
 class OverviewService {
  public:
-  OverviewService(AdminServiceParts parts, const SessionTable& sessions)
-      : parts_(std::move(parts)), sessions_(sessions) {}
+  explicit OverviewService(AdminServiceParts parts) : parts_(std::move(parts)) {}
 
   void Register(Dispatcher& dispatcher);
   // No handler runs after this returns.
@@ -36,7 +34,6 @@ class OverviewService {
   Result<v1::SearchFilesResponse> Search(const v1::SearchFilesRequest& request) const;
 
   const AdminServiceParts parts_;
-  const SessionTable& sessions_;
   History history_;
   // Mounts must not wait behind a look at thousands of disks or files.
   ThreadPool worker_{"overview"};

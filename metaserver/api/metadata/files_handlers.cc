@@ -1,5 +1,4 @@
 // The service Files: the change feed, sums, quotas, and where the chunks of a file lie.
-#include <memory>
 
 #include "cairn/v1/files.pb.h"
 #include "metaserver/api/metadata/pipeline.h"

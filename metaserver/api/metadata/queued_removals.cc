@@ -37,7 +37,7 @@ Status AwaitQueuedRemovals(const ReadView& view, LeaseTable& leases, InodeId dir
       directories.push_back(delegated);
     }
   };
-  if (is_tree) RETURN_IF_ERROR(ForEachRawRow(view, schema::kDelegationPrefix, add));
+  if (is_tree) RETURN_IF_ERROR(VisitRawRows(view, schema::kDelegationPrefix, add));
   AwaitEachDelegation(leases, std::move(directories), go);
   return OkStatus();
 }

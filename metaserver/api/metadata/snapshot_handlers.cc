@@ -1,6 +1,5 @@
 // The requests that take, list, compare, remove and schedule snapshots (decision 0050).
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "cairn/v1/snapshots.pb.h"

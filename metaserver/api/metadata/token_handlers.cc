@@ -1,7 +1,6 @@
 // RenewTokens gives a session its rights once more. A file that it is writing is first prepared for
 // the present era (rule S3).
 #include <atomic>
-#include <chrono>
 #include <memory>
 #include <string>
 #include <utility>

@@ -1,7 +1,6 @@
 // The requests of the service Files that list, restore and empty the trash, and set a retention.
 #include <functional>
 #include <memory>
-#include <string>
 #include <string_view>
 #include <utility>
 

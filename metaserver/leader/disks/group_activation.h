@@ -26,7 +26,6 @@ class GroupActivation {
                 std::function<void(Result<v1::ActivateGroupsResponse>)> done);
 
  private:
-  using Request = std::shared_ptr<const v1::ActivateGroupsRequest>;
   bool MayBeActivated(const v1::ActivateGroupsRequest::Group& asked, ServerId reporter,
                       const MapSnapshot& map) const;
   bool HasLeft(const v1::PlacementGroup& group, ServerId server, const MapSnapshot& map) const;

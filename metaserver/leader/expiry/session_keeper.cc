@@ -46,9 +46,9 @@ Status LoadEarlierLeases(const ReadView& view, EarlierLeases& leases) {
     for (const uint64_t inode : fence.written()) leases.writers.emplace_back(session, inode);
     leases.fences[session] = fence.sequence();
   };
-  RETURN_IF_ERROR(ForEachRow<v1::SessionRecord>(view, schema::kSessionPrefix, add_reader));
-  RETURN_IF_ERROR(ForEachRow<v1::ExtendRecord>(view, schema::kExtendPrefix, add_writers));
-  return ForEachRow<v1::Fence>(view, schema::kFencePrefix, add_fenced);
+  RETURN_IF_ERROR(VisitRows<v1::SessionRecord>(view, schema::kSessionPrefix, add_reader));
+  RETURN_IF_ERROR(VisitRows<v1::ExtendRecord>(view, schema::kExtendPrefix, add_writers));
+  return VisitRows<v1::Fence>(view, schema::kFencePrefix, add_fenced);
 }
 
 // Returns whether the session has a flock, or a lock on a file with waiters. Elections and queues

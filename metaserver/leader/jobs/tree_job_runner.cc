@@ -10,8 +10,6 @@
 #include "common/retry.h"
 #include "metaserver/leader/snapshots/cold_files.h"
 #include "metaserver/leader/snapshots/snapshot_taker.h"
-#include "metaserver/machine/jobs/job_target.h"
-#include "metaserver/machine/jobs/tree_job_steps.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "namespace/snapshot_ids.h"
 

@@ -43,7 +43,7 @@ using DelegatedRows = google::protobuf::RepeatedPtrField<v1::DelegatedRow>;
 // Returns the size of the rows that begin with `prefix`.
 Result<size_t> CopyRows(const ReadView& view, const std::string& prefix, DelegatedRows& rows) {
   size_t bytes = 0;
-  RETURN_IF_ERROR(ForEachRawRow(view, prefix, [&](std::string_view key, std::string_view value) {
+  RETURN_IF_ERROR(VisitRawRows(view, prefix, [&](std::string_view key, std::string_view value) {
     v1::DelegatedRow& row = *rows.Add();
     row.set_key(key.data(), key.size());
     row.set_value(value.data(), value.size());
@@ -393,7 +393,7 @@ Status DelegationGrants::Grant(const Asker& asker, const v1::DelegationRequest& 
   const auto add = [&](std::string_view, v1::Pool pool) {
     *response.add_pools() = std::move(pool);
   };
-  return ForEachRow<v1::Pool>(*view, schema::kPoolPrefix, add);
+  return VisitRows<v1::Pool>(*view, schema::kPoolPrefix, add);
 }
 
 Status DelegationGrants::GrantDirectory(const Asker& asker, const v1::DelegationRequest& request,

@@ -44,7 +44,7 @@ void OrphanRelease::ReleaseOrphansOf(SessionId session) {
       orphans.emplace_back(schema::KeyNumber(key.substr(1)));
     }
   };
-  const Status status = ForEachRawRow(*state_.View(), schema::kOrphanPrefix, collect);
+  const Status status = VisitRawRows(*state_.View(), schema::kOrphanPrefix, collect);
   if (!status.ok()) LOG_WARN("cannot read orphaned inodes error={}", status);
   for (const InodeId orphan : orphans) ReleaseStrangers(orphan);
 }

@@ -50,7 +50,7 @@ void LogLargestHolder(const ReadView& view, QuotaId quota) {
     holder = session;
     most = held;
   };
-  if (!ForEachRawRow(view, schema::kSessionPrefix, look).ok()) return;
+  if (!VisitRawRows(view, schema::kSessionPrefix, look).ok()) return;
   LOG_WARN("calls are waiting for reserved quota space quota=\"{}\" session={} bytes={} inodes={}",
            QuotaName(quota), holder, most.bytes, most.inodes);
 }

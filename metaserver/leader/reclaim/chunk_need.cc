@@ -1,7 +1,6 @@
 #include "metaserver/leader/reclaim/chunk_need.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "metaserver/machine/layers/file_layers.h"

@@ -1,7 +1,6 @@
 #include "metaserver/leader/reclaim/reap_scan.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "metaserver/leader/reclaim/chunk_need.h"
 #include "metaserver/machine/layers/file_layers.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <tuple>
 #include <utility>
 
 #include "metaserver/leader/reclaim/chunk_need.h"
@@ -18,10 +17,6 @@ constexpr uint64_t kChunksPerRemovalPage = 4000;
 // A layer with more users, or with more layers above it, is taken to stay.
 constexpr size_t kMostUsersWeighed = 1000;
 constexpr int kMostLayersWeighed = 200;
-
-bool IsSameUser(const LayerUser& a, const LayerUser& b) {
-  return std::tie(a.kind, a.id, a.serial) == std::tie(b.kind, b.id, b.serial);
-}
 
 class RemovalPlanner {
  public:
@@ -40,7 +35,7 @@ class RemovalPlanner {
     // Several rows may leave one layer, and the first of them accounts for it.
     for (InodeId id(row->inode().file().layers().base()); id != InodeId();) {
       ASSIGN_OR_RETURN(const Fate fate, FateOf(id, 0));
-      if (!fate.first_leaving || !IsSameUser(*fate.first_leaving, user)) break;
+      if (fate.first_leaving != user) break;
       ASSIGN_OR_RETURN(const v1::LayerRecord layer, LoadLayer(view_, id));
       if (fate.staying.size() == 1) return AddFold(id, layer, fate.staying.front());
       if (!fate.staying.empty()) break;

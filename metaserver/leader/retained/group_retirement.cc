@@ -10,7 +10,6 @@
 #include "metaserver/runtime/file_groups.h"
 #include "metaserver/runtime/outcome.h"
 #include "namespace/pools.h"
-#include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "monitoring/activity_counter.h"
-#include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -44,7 +43,7 @@ Status SessionTable::Restore(const ReadView& view) {
     if (row.leases()) entry.checked_power_losses = 0;
     unreclaimed_.insert(session);
   };
-  return ForEachRow<v1::SessionRecord>(view, schema::kSessionPrefix, add);
+  return VisitRows<v1::SessionRecord>(view, schema::kSessionPrefix, add);
 }
 
 void SessionTable::Add(SessionId session, std::optional<uint32_t> user) {

@@ -112,7 +112,7 @@ void ColdFiles::RecallWritersOfFrozenFiles() {
     const Result<v1::InodeRecord> file = LoadInode(*view, inode);
     if (file && TopLayerOf(inode, file->file()) == InodeId()) frozen.push_back(inode);
   };
-  const Status scanned = ForEachRawRow(*view, schema::kExtendPrefix, add);
+  const Status scanned = VisitRawRows(*view, schema::kExtendPrefix, add);
   if (!scanned.ok()) LOG_ERROR("cannot determine the writers of frozen files error={}", scanned);
   parts_.leases.AskToSettle(frozen, {});
 }

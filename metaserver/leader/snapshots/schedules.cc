@@ -45,7 +45,7 @@ void Schedules::Load() {
     Begin(schema::KeyInode(key), schedule);
   };
   const Status loaded =
-      ForEachRow<v1::SnapshotSchedule>(*parts_.state.View(), schema::kSchedulePrefix, begin);
+      VisitRows<v1::SnapshotSchedule>(*parts_.state.View(), schema::kSchedulePrefix, begin);
   if (!loaded.ok()) LOG_ERROR("cannot load snapshot schedules error={}", loaded);
 }
 

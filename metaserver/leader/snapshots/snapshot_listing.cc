@@ -6,7 +6,6 @@
 
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
-#include "namespace/names.h"
 #include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"

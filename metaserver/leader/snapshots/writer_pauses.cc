@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "common/printable.h"
-#include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/snapshot_steps.h"
 #include "namespace/rows/scan_rows.h"
 
@@ -31,7 +30,7 @@ Result<std::set<SessionId>> FindDelegatesOf(const ReadView& view, std::vector<In
     const auto [session, directory] = schema::ParseDelegationKey(key);
     if (std::ranges::binary_search(inodes, directory)) delegates.insert(session);
   };
-  RETURN_IF_ERROR(ForEachRawRow(view, schema::kDelegationPrefix, add));
+  RETURN_IF_ERROR(VisitRawRows(view, schema::kDelegationPrefix, add));
   return delegates;
 }
 

@@ -25,10 +25,6 @@ bool CanBeRenewed(v1::TimerKind kind) {
   return kind == v1::TIMER_TIME_TO_LIVE || kind == v1::TIMER_JOB_TIMEOUT;
 }
 
-std::string TimersOfKind(v1::TimerKind kind) {
-  return schema::TimerPrefix(static_cast<uint32_t>(kind));
-}
-
 uint64_t DueTimeIn(std::string_view timer_key) {
   return schema::KeyNumber(timer_key.substr(1 + sizeof(uint32_t)));
 }
@@ -124,7 +120,8 @@ Duration Expirer::CollectDue(const ReadView& view, v1::TimerKind kind, uint64_t 
     return ++seen < kMostTimersSeen;
   };
   const std::string from = schema::TimerKey(static_cast<uint32_t>(kind), earliest, InodeId());
-  const Status scanned = ScanRows<v1::TimerRecord>(view, TimersOfKind(kind), from, collect);
+  const Status scanned = ScanRows<v1::TimerRecord>(
+      view, schema::TimerPrefix(static_cast<uint32_t>(kind)), from, collect);
   if (!scanned.ok()) {
     LOG_WARN("cannot read expiry timers error={}", scanned);
     return kPauseAfterFailedBatch;
@@ -154,8 +151,8 @@ Duration Expirer::CollectThaws(const ReadView& view, Batches& batches) {
     if (is_due) Add({v1::TIMER_THAW, InodeOfTimer(key)}, key, batches);
     pause = std::min(pause, now - since < wait ? since + wait - now : kPauseAfterFailedBatch);
   };
-  const std::string prefix = TimersOfKind(v1::TIMER_THAW);
-  if (!ForEachRawRow(view, prefix, collect).ok()) return kPauseAfterFailedBatch;
+  const std::string prefix = schema::TimerPrefix(v1::TIMER_THAW);
+  if (!VisitRawRows(view, prefix, collect).ok()) return kPauseAfterFailedBatch;
   thaws_ = std::move(thaws);
   if (thaws_.empty()) earliest = kNoTimer;
   return pause;

@@ -23,7 +23,7 @@ Status ReleaseOrphans(SessionId session, MetadataTransaction& txn) {
 // The files it was writing.
 Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransaction& txn) {
   std::vector<InodeId> written;
-  RETURN_IF_ERROR(ForEachRow<v1::ExtendRecord>(
+  RETURN_IF_ERROR(VisitRows<v1::ExtendRecord>(
       txn, schema::kExtendPrefix, [&](std::string_view key, const v1::ExtendRecord& record) {
         const auto& sessions = record.sessions();
         if (std::find(sessions.begin(), sessions.end(), session.value) != sessions.end()) {

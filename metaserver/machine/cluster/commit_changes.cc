@@ -1,6 +1,4 @@
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "common/cluster_version.h"
 #include "metaserver/machine/cluster/operations.h"

@@ -1,4 +1,3 @@
-#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "metaserver/machine/cluster/group_checks.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "common/cluster_version.h"
 #include "metaserver/machine/cluster/operations.h"

@@ -1,5 +1,4 @@
 #include <string>
-#include <utility>
 
 #include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/rows/add_event.h"

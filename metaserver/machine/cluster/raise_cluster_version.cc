@@ -1,4 +1,3 @@
-#include <utility>
 
 #include "common/cluster_version.h"
 #include "metaserver/machine/cluster/operations.h"

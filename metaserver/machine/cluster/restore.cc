@@ -204,7 +204,7 @@ Status ReleaseOldSessions(MetadataTransaction& txn) {
     const InodeId inode = schema::KeyInode(key);
     for (const uint64_t holder : orphan.holders()) held.emplace_back(inode, SessionId(holder));
   };
-  RETURN_IF_ERROR(ForEachRow<v1::OrphanRecord>(txn, schema::kOrphanPrefix, collect));
+  RETURN_IF_ERROR(VisitRows<v1::OrphanRecord>(txn, schema::kOrphanPrefix, collect));
   for (const auto& [inode, session] : held) RETURN_IF_ERROR(ReleaseHolder(inode, session, txn));
   return OkStatus();
 }
@@ -214,8 +214,8 @@ Status EndOldLocks(MetadataTransaction& txn) {
   const auto note = [&](std::string_view key, const auto& record) {
     if (record.lock_index() != 0) txn.NoteLocks(schema::KeyInode(key));
   };
-  RETURN_IF_ERROR(ForEachRow<v1::LifeRecord>(txn, schema::kLifePrefix, note));
-  return ForEachRow<v1::JobRecord>(txn, schema::kJobPrefix, note);
+  RETURN_IF_ERROR(VisitRows<v1::LifeRecord>(txn, schema::kLifePrefix, note));
+  return VisitRows<v1::JobRecord>(txn, schema::kJobPrefix, note);
 }
 
 Status FinishRestore(const v1::Command& command, MetadataTransaction& txn) {

@@ -21,7 +21,7 @@ Status EraseOldFences(const v1::TokenKeysRecord& kept, int64_t now, MetadataTran
   const int64_t newest = now - std::chrono::duration_cast<std::chrono::seconds>(kFenceKept).count();
   std::vector<std::string> old;
   RETURN_IF_ERROR(
-      ForEachRow<v1::Fence>(txn, schema::kFencePrefix, [&](std::string_view key, v1::Fence fence) {
+      VisitRows<v1::Fence>(txn, schema::kFencePrefix, [&](std::string_view key, v1::Fence fence) {
         const int64_t made = fence.time().seconds();
         if (made < oldest_key && made <= newest) old.emplace_back(key);
       }));

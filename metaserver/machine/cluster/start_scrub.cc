@@ -1,6 +1,3 @@
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include "metaserver/machine/cluster/operations.h"
 #include "namespace/rows/scan_rows.h"

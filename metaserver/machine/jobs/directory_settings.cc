@@ -32,20 +32,20 @@ Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, const v1::Tr
     ASSIGN_OR_RETURN(const auto directories, LoadKeys(view, prefix, schema::KeyInode));
     found.insert(directories.begin(), directories.end());
   }
-  RETURN_IF_ERROR(ForEachRawRow(view, schema::kQuotaPrefix, [&](std::string_view key, auto) {
+  RETURN_IF_ERROR(VisitRawRows(view, schema::kQuotaPrefix, [&](std::string_view key, auto) {
     const QuotaId quota{schema::KeyNumber(key.substr(1))};
     if (with_copyable && quota.kind() == QuotaId::Kind::kDirectory) found.emplace(quota.id());
   }));
   const auto add_export = [&](std::string_view, const v1::Export& rule) {
     found.emplace(rule.inode());
   };
-  RETURN_IF_ERROR(ForEachRow<v1::Export>(view, schema::kExportPrefix, add_export));
+  RETURN_IF_ERROR(VisitRows<v1::Export>(view, schema::kExportPrefix, add_export));
   const auto add_life = [&](std::string_view, const v1::LifeRecord& life) {
     if (life.lock_index() != 0) found.emplace(life.directory());
   };
-  RETURN_IF_ERROR(ForEachRow<v1::LifeRecord>(view, schema::kLifePrefix, add_life));
+  RETURN_IF_ERROR(VisitRows<v1::LifeRecord>(view, schema::kLifePrefix, add_life));
   if (!with_copyable) return found;
-  RETURN_IF_ERROR(ForEachRawRow(view, schema::kLockPrefix, [&](std::string_view key, auto) {
+  RETURN_IF_ERROR(VisitRawRows(view, schema::kLockPrefix, [&](std::string_view key, auto) {
     const InodeId file = schema::KeyInode(key);
     const v1::InodeRecord record = LoadInode(view, file).value_or(v1::InodeRecord());
     if (record.attributes().links() > 0 && IsHeldLockFile(view, file))

@@ -67,7 +67,7 @@ Status AddRemovedDatabases(const ReadView& view, InodeId source, std::vector<Ino
   const auto add = [&](std::string_view key, const v1::OrphanRecord& orphan) {
     if (!orphan.holders().empty()) open.emplace_back(schema::KeyNumber(key.substr(1)));
   };
-  RETURN_IF_ERROR(ForEachRow<v1::OrphanRecord>(view, schema::kOrphanPrefix, add));
+  RETURN_IF_ERROR(VisitRows<v1::OrphanRecord>(view, schema::kOrphanPrefix, add));
   const PastView past(view);
   for (const InodeId id : open) {
     const auto comes_back = [&](uint64_t inode) {
@@ -93,7 +93,7 @@ Result<std::vector<InodeId>> FindLockedDatabases(const ReadView& view, InodeId t
     if (std::ranges::any_of(locks.held(), is_of_database))
       locked.emplace_back(schema::KeyNumber(key.substr(1)));
   };
-  RETURN_IF_ERROR(ForEachRow<v1::LockRecord>(view, schema::kLockPrefix, add));
+  RETURN_IF_ERROR(VisitRows<v1::LockRecord>(view, schema::kLockPrefix, add));
   std::erase_if(locked, [&](InodeId id) {
     const auto file = LoadRegularFile(view, id);
     const bool is_database =

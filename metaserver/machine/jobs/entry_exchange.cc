@@ -16,7 +16,6 @@
 #include "metaserver/machine/jobs/step_recall.h"
 #include "metaserver/machine/snapshots/kept_settings.h"
 #include "metaserver/machine/transactions/lives.h"
-#include "namespace/names.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"

@@ -7,7 +7,6 @@
 #include "metaserver/machine/frozen/frozen_trees.h"
 #include "metaserver/machine/jobs/hidden_tree.h"
 #include "metaserver/machine/queues/jobs.h"
-#include "namespace/names.h"
 #include "namespace/operations/new_entry.h"
 #include "namespace/operations/operations.h"
 #include "namespace/operations/parents.h"

@@ -17,7 +17,6 @@
 #include "metaserver/machine/jobs/surviving_links.h"
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/queues/jobs.h"
-#include "metaserver/machine/rows/tree_job_rows.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/parents.h"
 #include "namespace/rows/scan_rows.h"

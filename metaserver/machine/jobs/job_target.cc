@@ -13,10 +13,8 @@
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "namespace/names.h"
-#include "namespace/operations/new_entry.h"
 #include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
-#include "namespace/times.h"
 #include "permissions/access.h"
 
 namespace cairn {

@@ -52,7 +52,7 @@ Result<InodeToRestore> LoadInodeToRestore(const ReadView& view, const v1::TrashE
   found.is_live = true;
   *found.kept.mutable_inode() = *std::move(live);
   if (found.kept.inode().attributes().xattrs() == 0) return found;
-  RETURN_IF_ERROR(ForEachRow<v1::XattrRecord>(
+  RETURN_IF_ERROR(VisitRows<v1::XattrRecord>(
       view, schema::XattrPrefix(inode),
       [&](auto, v1::XattrRecord row) { *found.kept.add_xattrs() = std::move(row); }));
   return found;

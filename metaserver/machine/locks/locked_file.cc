@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "metaserver/machine/rows/replies.h"
@@ -36,7 +35,7 @@ std::vector<InodeId> Unique(std::vector<InodeId> inodes) {
 Result<std::vector<InodeId>> FilesBelow(const std::string& prefix, bool awaited,
                                         const MetadataTransaction& txn) {
   std::vector<InodeId> inodes;
-  RETURN_IF_ERROR(ForEachRawRow(txn, prefix, [&](std::string_view key, std::string_view value) {
+  RETURN_IF_ERROR(VisitRawRows(txn, prefix, [&](std::string_view key, std::string_view value) {
     if (!awaited || schema::KeyNumber(value) != 0) inodes.push_back(schema::LockedInode(key));
   }));
   return Unique(std::move(inodes));

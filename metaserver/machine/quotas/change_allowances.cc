@@ -115,7 +115,7 @@ Status EraseAllowances(SessionId session, MetadataTransaction& txn) {
   const auto add = [&](std::string_view key, const v1::AllowanceRecord& record) {
     allowances.emplace_back(QuotaId{schema::KeyNumber(key.substr(prefix.size()))}, HeldIn(record));
   };
-  RETURN_IF_ERROR(ForEachRow<v1::AllowanceRecord>(txn, prefix, add));
+  RETURN_IF_ERROR(VisitRows<v1::AllowanceRecord>(txn, prefix, add));
   for (const auto& [quota, held] : allowances) {
     RETURN_IF_ERROR(StoreAllowance(session, quota, held, {}, txn));
   }

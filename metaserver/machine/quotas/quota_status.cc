@@ -9,7 +9,6 @@
 #include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
-#include "permissions/access.h"
 
 namespace cairn {
 namespace {
@@ -79,7 +78,7 @@ std::string NameWithinExports(const ReadView& view, QuotaId quota) {
     return top.value != quota.id() &&
            (!above || std::ranges::count(*above, quota, &QuotaAbove::quota) > 0);
   };
-  if (!ForEachRow<v1::Export>(view, schema::kExportPrefix, add).ok() ||
+  if (!VisitRows<v1::Export>(view, schema::kExportPrefix, add).ok() ||
       std::ranges::any_of(exported, is_below_quota)) {
     return "a parent directory";
   }

@@ -19,6 +19,7 @@ struct LayerUser {
   Kind kind = Kind::kFile;
   InodeId id;           // It is the layer above, or else the file.
   uint64_t serial = 0;  // It tells the kept rows of one file apart. A saved row has its `until`.
+  bool operator==(const LayerUser&) const = default;
 };
 
 std::string LayerUserKey(InodeId layer, const LayerUser& user);

@@ -1,7 +1,6 @@
 #include "metaserver/machine/rows/tree_job_rows.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "metaserver/machine/rows/snapshot_rows.h"

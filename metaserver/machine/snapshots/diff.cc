@@ -135,9 +135,8 @@ class Differ {
   Result<std::string> XattrsOf(const v1::InodeRecord& inode) const {
     std::string all;
     if (inode.attributes().xattrs() == 0) return all;
-    RETURN_IF_ERROR(
-        ForEachRawRow(view_, schema::XattrPrefix(InodeId(inode.attributes().inode())),
-                      [&](std::string_view, std::string_view row) { all.append(row); }));
+    RETURN_IF_ERROR(VisitRawRows(view_, schema::XattrPrefix(InodeId(inode.attributes().inode())),
+                                 [&](std::string_view, std::string_view row) { all.append(row); }));
     return all;
   }
 

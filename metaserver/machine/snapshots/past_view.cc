@@ -5,7 +5,6 @@
 #include <map>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "namespace/rows/ancestor_walk.h"
@@ -120,7 +119,7 @@ Result<SortedRows> FindPastXattrs(const ReadView& live, const v1::SnapshotRow& s
     rows[schema::XattrKey(inode, xattr.name())] = xattr.SerializeAsString();
   }
   if (!past->is_live || past->row.inode().attributes().xattrs() == 0) return rows;
-  RETURN_IF_ERROR(ForEachRawRow(
+  RETURN_IF_ERROR(VisitRawRows(
       live, schema::XattrPrefix(LiveInodeOf(inode)),
       [&](std::string_view key, std::string_view value) { rows[WithOwner(key, inode)] = value; }));
   return rows;

@@ -28,7 +28,7 @@ Status AddFormerXattrs(const ReadView& view, InodeId inode, const RowObserver::F
                        v1::SavedRow& row) {
   const std::string prefix = schema::XattrPrefix(inode);
   RowObserver::FormerXattrs rows;
-  RETURN_IF_ERROR(ForEachRawRow(view, prefix, [&](std::string_view key, std::string_view value) {
+  RETURN_IF_ERROR(VisitRawRows(view, prefix, [&](std::string_view key, std::string_view value) {
     rows.emplace(key, value);
   }));
   for (const auto& [key, value] : former) {

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "common/cluster_version.h"
 #include "common/printable.h"
@@ -227,7 +226,7 @@ Result<std::vector<InodeId>> FindBusyInodes(const ReadView& view, InodeId direct
   const auto add = [&](std::string_view key, auto) {
     delegated.push_back(schema::ParseDelegationKey(key).second);
   };
-  RETURN_IF_ERROR(ForEachRawRow(view, schema::kDelegationPrefix, add));
+  RETURN_IF_ERROR(VisitRawRows(view, schema::kDelegationPrefix, add));
   ASSIGN_OR_RETURN(const auto written, LoadKeys(view, schema::kExtendPrefix, schema::KeyInode));
   for (const InodeId file : written) {
     ASSIGN_OR_RETURN(const bool has_writer, HasWriter(view, file));

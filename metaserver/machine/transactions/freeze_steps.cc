@@ -57,9 +57,9 @@ Result<UsedInodes> FindUsedInodes(const MetadataTransaction& txn) {
   const auto add_fenced = [&](std::string_view, const v1::Fence& fence) {
     for (const uint64_t inode : fence.written()) used.fenced.emplace_back(inode);
   };
-  RETURN_IF_ERROR(ForEachRawRow(txn, schema::kDelegationPrefix, add_delegated));
-  RETURN_IF_ERROR(ForEachRow<v1::ExtendRecord>(txn, schema::kExtendPrefix, add_written));
-  RETURN_IF_ERROR(ForEachRow<v1::Fence>(txn, schema::kFencePrefix, add_fenced));
+  RETURN_IF_ERROR(VisitRawRows(txn, schema::kDelegationPrefix, add_delegated));
+  RETURN_IF_ERROR(VisitRows<v1::ExtendRecord>(txn, schema::kExtendPrefix, add_written));
+  RETURN_IF_ERROR(VisitRows<v1::Fence>(txn, schema::kFencePrefix, add_fenced));
   return used;
 }
 

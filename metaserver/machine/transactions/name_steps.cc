@@ -12,11 +12,9 @@
 #include "metaserver/machine/rows/coordination_bug.h"
 #include "metaserver/machine/rows/timers.h"
 #include "metaserver/machine/transactions/lives.h"
-#include "metaserver/machine/transactions/request_check.h"
 #include "metaserver/machine/transactions/steps.h"
 #include "namespace/names.h"
 #include "namespace/operations/new_entry.h"
-#include "namespace/times.h"
 #include "permissions/access.h"
 #include "permissions/acl.h"
 

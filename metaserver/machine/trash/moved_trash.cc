@@ -49,7 +49,7 @@ void HideTrashOfMoved(const ReadView& view, InodeId old_parent, uint64_t last_en
     was_exported = was_exported || before.contains(rule.inode()) ||
                    LiesInTree(view, InodeId(rule.inode()), top).value_or(false);
   };
-  if (!ForEachRow<v1::Export>(view, schema::kExportPrefix, look).ok() || !was_exported)
+  if (!VisitRows<v1::Export>(view, schema::kExportPrefix, look).ok() || !was_exported)
     from_exports = last_entry;
   moved.set_trash_hidden_from_exports(from_exports);
   moved.set_trash_hidden_from_others(from_others);

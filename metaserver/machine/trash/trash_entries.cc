@@ -170,10 +170,8 @@ void KeepInodeInTrash(const v1::InodeRecord& stored, v1::InodeRecord* next, v1::
       *kept.add_xattrs() = std::move(row);
       return static_cast<uint32_t>(kept.xattrs_size()) < stored.attributes().xattrs();
     };
-    if (!ScanRows<v1::XattrRecord>(txn, schema::XattrPrefix(InodeId(stored.attributes().inode())),
-                                   add)
-             .ok())
-      return;
+    const std::string prefix = schema::XattrPrefix(InodeId(stored.attributes().inode()));
+    if (!ScanRows<v1::XattrRecord>(txn, prefix, add).ok()) return;
   }
   const uint64_t disk_bytes = DiskBytesOnlyInTrash(stored, next, txn);
   Result<v1::InodeRecord> record = KeepBytes(stored, next, TrashAsUser(stored), txn);

@@ -50,9 +50,8 @@ class SumCheck {
       const bool is_in_place = schema::KeyInode(key) == ParentOf(directory);
       const Amount counted = is_in_place ? Take(counted_.directories, directory) : Amount();
       Compare(Parse(row), counted, [&] { return fmt::format("directory {}", directory); });
-      return true;
     };
-    RETURN_IF_ERROR(view_.Scan(schema::kTreeSumsPrefix, schema::kTreeSumsPrefix, compare));
+    RETURN_IF_ERROR(VisitRawRows(view_, schema::kTreeSumsPrefix, compare));
     for (const auto& entry : counted_.directories) {
       Compare(Amount(), entry.second, [&] { return fmt::format("directory {}", entry.first); });
     }
@@ -63,9 +62,8 @@ class SumCheck {
     const auto compare = [&](std::string_view key, std::string_view row) {
       const uint64_t owner = schema::KeyNumber(key.substr(1));
       Compare(Parse(row), Take(counted_.owners, owner), [&] { return OwnerText(owner); });
-      return true;
     };
-    RETURN_IF_ERROR(view_.Scan(schema::kOwnerSumsPrefix, schema::kOwnerSumsPrefix, compare));
+    RETURN_IF_ERROR(VisitRawRows(view_, schema::kOwnerSumsPrefix, compare));
     for (const auto& entry : counted_.owners) {
       Compare(Amount(), entry.second, [&] { return OwnerText(entry.first); });
     }

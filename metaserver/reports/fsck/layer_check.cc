@@ -6,7 +6,6 @@
 
 #include "metaserver/leader/retained/layer_holders.h"
 #include "metaserver/machine/layers/file_layers.h"
-#include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {

@@ -1,7 +1,6 @@
 #include "metaserver/reports/health/fault_health.h"
 
 #include <string>
-#include <utility>
 
 #include "health/item.h"
 #include "metaserver/leader/disks/stamp_check.h"

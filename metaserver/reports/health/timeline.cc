@@ -68,7 +68,7 @@ Status Timeline::ReplayEvents() {
     if (event.code() == kDiskFullEvent) full_[event.subject()] = 0;
     if (event.code() == kDiskHasRoomEvent) full_.erase(event.subject());
   };
-  return ForEachRow<v1::EventRecord>(*state_.View(), schema::kEventPrefix, replay);
+  return VisitRows<v1::EventRecord>(*state_.View(), schema::kEventPrefix, replay);
 }
 
 void Timeline::AddServerEvents(const MapSnapshot& map, v1::Command& command) {

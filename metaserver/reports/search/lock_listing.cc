@@ -1,7 +1,6 @@
 #include "metaserver/reports/search/lock_listing.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -95,7 +94,7 @@ Result<v1::ListLocksResponse> ListLocks(const ReadView& view, const v1::ListLock
 
 Result<std::map<SessionId, uint64_t>> CountLocks(const ReadView& view) {
   std::map<SessionId, uint64_t> counts;
-  RETURN_IF_ERROR(ForEachRow<v1::LockRecord>(
+  RETURN_IF_ERROR(VisitRows<v1::LockRecord>(
       view, schema::kLockPrefix, [&counts](std::string_view, const v1::LockRecord& record) {
         for (const v1::LockEntry& lock : record.held()) ++counts[SessionId(lock.session())];
       }));

@@ -8,7 +8,6 @@
 #include "namespace/locate.h"
 #include "namespace/operations/inline_data.h"
 #include "namespace/pools.h"
-#include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
 
 namespace cairn {
