@@ -30,11 +30,13 @@ MetaserverServices::MetaserverServices(MetaserverCore& core, const Parts& parts,
   RegisterClusterService(
       core.handlers, core.membership, core.activation, [this] { return parts_.group.Members(); },
       core.self);
-  RegisterDivergenceAdmin(core.handlers,
-                          {&core.state, &core.maps, &core.registry, &parts.channels});
+  AdminContext admin{&core.state, &core.maps, &core.registry};
+  admin.group = &parts.group;
+  admin.channels = &parts.channels;
+  RegisterDivergenceAdmin(core.handlers, admin);
   RegisterRaftService(core.handlers, parts.storage.node(),
                       [this] { return parts_.storage.directory().identity().cluster_id; });
-  RegisterUpgradeAdmin(core.handlers, {&core.state, &core.maps, &core.registry, &parts.group});
+  RegisterUpgradeAdmin(core.handlers, admin);
   Serve(diagnostics_);
   Serve(overviews_);
   Serve(checks_);

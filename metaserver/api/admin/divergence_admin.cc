@@ -17,7 +17,7 @@ using ForwardedCall = Call<v1::DivergenceRequest, v1::DivergenceResponse>;
 // A disk reports no more than this either.
 constexpr size_t kMaxDivergedChunks = 1000;
 
-Result<v1::ListDivergedResponse> ListDiverged(const DivergenceAdminParts& parts, uint64_t inode) {
+Result<v1::ListDivergedResponse> ListDiverged(const AdminContext& parts, uint64_t inode) {
   ASSIGN_OR_RETURN(const auto map, parts.maps->Get());
   v1::ListDivergedResponse response;
   std::map<ChunkId, std::vector<v1::ChunkFinding>> chunks;
@@ -48,7 +48,7 @@ Result<v1::ListDivergedResponse> ListDiverged(const DivergenceAdminParts& parts,
   return response;
 }
 
-Status ForwardToDisk(const DivergenceAdminParts& parts, const ForwardedCall& call) {
+Status ForwardToDisk(const AdminContext& parts, const ForwardedCall& call) {
   const v1::DivergenceRequest& request = call.request();
   if (request.action() == v1::DivergenceRequest::SAVE) {
     return {ErrorCode::kInvalidArgument, "only a scrub saves diverged blocks"};
@@ -77,7 +77,7 @@ Status ForwardToDisk(const DivergenceAdminParts& parts, const ForwardedCall& cal
 
 }  // namespace
 
-void RegisterDivergenceAdmin(Dispatcher& dispatcher, DivergenceAdminParts parts) {
+void RegisterDivergenceAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
   dispatcher.Handle<v1::ListDivergedRequest, v1::ListDivergedResponse>(
       v1::ADMIN_LIST_DIVERGED,
       [parts](const auto& call) { call.Finish(ListDiverged(parts, call.request().inode())); });

@@ -7,7 +7,6 @@
 
 #include "cairn/v1/admin.pb.h"
 #include "common/logging.h"
-#include "metaserver/api/admin/handlers.h"
 #include "metaserver/leader/access/export_scope.h"
 #include "metaserver/reports/search/where.h"
 #include "namespace/rows/scan_rows.h"
@@ -66,7 +65,7 @@ Result<std::vector<SessionId>> FindOutdatedSessions(const ReadView& view) {
 
 // If a session cannot be ended here, it expires: the export gate lets nothing renew it.
 template <typename Request, typename Response>
-void EndSessionsAndReply(const ExportAdminParts& parts, const Call<Request, Response>& call,
+void EndSessionsAndReply(const AdminContext& parts, const Call<Request, Response>& call,
                          Response response) {
   const auto outdated = FindOutdatedSessions(*parts.state->View());
   if (!outdated) return call.Fail(outdated.error());
@@ -81,7 +80,7 @@ void EndSessionsAndReply(const ExportAdminParts& parts, const Call<Request, Resp
   }
 }
 
-void ServeSetExport(const ExportAdminParts& parts,
+void ServeSetExport(const AdminContext& parts,
                     const Call<v1::SetExportRequest, v1::SetExportResponse>& call) {
   const Result<v1::Export> rule = CompleteExport(*parts.state, call.request().rule());
   if (!rule) return call.Fail(rule.error());
@@ -102,7 +101,7 @@ void ServeSetExport(const ExportAdminParts& parts,
              });
 }
 
-void ServeRemoveExport(const ExportAdminParts& parts,
+void ServeRemoveExport(const AdminContext& parts,
                        const Call<v1::RemoveExportRequest, v1::RemoveExportResponse>& call) {
   if (const Status named = CheckIdentityName(call.request().name()); !named.ok()) {
     return call.Fail(named);
@@ -118,7 +117,7 @@ void ServeRemoveExport(const ExportAdminParts& parts,
   });
 }
 
-Result<v1::ListExportsResponse> ListExports(const ExportAdminParts& parts,
+Result<v1::ListExportsResponse> ListExports(const AdminContext& parts,
                                             const v1::ListExportsRequest& request) {
   const std::unique_ptr<ReadView> view = parts.state->View();
   v1::ListExportsResponse response;
@@ -142,7 +141,7 @@ Result<v1::ListExportsResponse> ListExports(const ExportAdminParts& parts,
 
 }  // namespace
 
-void RegisterExportAdmin(Dispatcher& dispatcher, const ExportAdminParts& parts) {
+void RegisterExportAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
   AddHandler(dispatcher, v1::ADMIN_SET_EXPORT, parts, ServeSetExport);
   AddHandler(dispatcher, v1::ADMIN_REMOVE_EXPORT, parts, ServeRemoveExport);
   AddHandler(dispatcher, v1::ADMIN_LIST_EXPORTS, parts, ListExports);

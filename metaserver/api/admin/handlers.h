@@ -1,13 +1,38 @@
 // What the handlers of administrative calls share. Their signatures determine the message types.
 #pragma once
 
+#include <functional>
 #include <utility>
 
+#include "metaserver/leader/disks/server_registry.h"
+#include "metaserver/leader/proposals/proposer.h"
+#include "metaserver/runtime/map_cache.h"
 #include "metaserver/runtime/outcome.h"
 #include "metaserver/runtime/replicated_state.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
+
+class ChannelPool;
+class MetaserverGroup;
+
+// Everything must outlive the dispatcher's use. What the registered handlers do not use may be
+// null.
+struct AdminContext {
+  ReplicatedState* state = nullptr;
+  MapCache* maps = nullptr;
+  ServerRegistry* registry = nullptr;
+  const Clock* clock = nullptr;
+  Proposer* proposer = nullptr;
+  LeaseTable* leases = nullptr;
+  const Notices* notices = nullptr;
+  // Notifies the sessions whose lock requests the outcome has decided.
+  std::function<void(const v1::Outcome&)> tell = nullptr;
+  // Ends a session and fences it, which also voids its tokens.
+  std::function<void(SessionId, std::function<void(const Status&)>)> shut_out = nullptr;
+  MetaserverGroup* group = nullptr;
+  ChannelPool* channels = nullptr;
+};
 
 // Registers a handler that answers the call, now or later.
 template <typename Parts, typename Request, typename Response>

@@ -6,7 +6,6 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
-#include "metaserver/api/admin/handlers.h"
 #include "metaserver/machine/apply/command_table.h"
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/reports/search/where.h"
@@ -37,8 +36,7 @@ Status CheckNewPool(uint32_t copies, const MapSnapshot& map, const ServerRegistr
   return CheckRoomForGroups(map, GroupCountFor(copies, in_service), copies);
 }
 
-Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
-                                const v1::SetLayoutRequest& request) {
+Result<v1::Command> MakeCommand(const AdminContext& parts, const v1::SetLayoutRequest& request) {
   if (!parts.state->Serves()) {
     return Fail(ErrorCode::kNotLeader, "only the leader has the status of the chunkservers");
   }
@@ -57,7 +55,7 @@ Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
 }
 
 // No mount gets a lease on the directory while `change` exists.
-void ProposeLayout(const LayoutAdminParts& parts, const v1::Command& command,
+void ProposeLayout(const AdminContext& parts, const v1::Command& command,
                    const LeaseTable::Change& change, const SetLayoutCall& call) {
   const v1::SetLayoutCommand& set = command.set_layout();
   ProposeFor(call, *parts.state, command, [set, change, call](const v1::Outcome&) {
@@ -67,7 +65,7 @@ void ProposeLayout(const LayoutAdminParts& parts, const v1::Command& command,
   });
 }
 
-void ServeSetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
+void ServeSetLayout(const AdminContext& parts, const SetLayoutCall& call) {
   const Result<v1::Command> command = MakeCommand(parts, call.request());
   if (!command.has_value()) return call.Fail(command.error());
   parts.leases->BeginChange(SessionId(0), InodesChangedBy(*command),
@@ -78,7 +76,7 @@ void ServeSetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
 
 }  // namespace
 
-void RegisterLayoutAdmin(Dispatcher& dispatcher, LayoutAdminParts parts) {
+void RegisterLayoutAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
   AddHandler(dispatcher, v1::ADMIN_SET_LAYOUT, parts, ServeSetLayout);
 }
 

@@ -5,19 +5,18 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
-#include "metaserver/api/admin/handlers.h"
 #include "metaserver/reports/search/lock_listing.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
 namespace {
 
-Result<v1::ListLocksResponse> ServeListLocks(const LockAdminParts& parts,
+Result<v1::ListLocksResponse> ServeListLocks(const AdminContext& parts,
                                              const v1::ListLocksRequest& request) {
   return ListLocks(*parts.state->View(), request);
 }
 
-void ServeBreakLock(const LockAdminParts& parts,
+void ServeBreakLock(const AdminContext& parts,
                     const Call<v1::BreakLockRequest, v1::BreakLockResponse>& call) {
   const v1::BreakLockRequest& request = call.request();
   if (request.inode() == 0) {
@@ -37,7 +36,7 @@ void ServeBreakLock(const LockAdminParts& parts,
   });
 }
 
-void EvictSession(const LockAdminParts& parts,
+void EvictSession(const AdminContext& parts,
                   const Call<v1::EvictSessionRequest, v1::EvictSessionResponse>& call) {
   const SessionId session(call.request().session());
   const auto row = LoadRow<v1::SessionRecord>(*parts.state->View(), schema::SessionKey(session));
@@ -52,7 +51,7 @@ void EvictSession(const LockAdminParts& parts,
 
 }  // namespace
 
-void RegisterLockAdmin(Dispatcher& dispatcher, LockAdminParts parts) {
+void RegisterLockAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
   AddHandler(dispatcher, v1::ADMIN_LIST_LOCKS, parts, ServeListLocks);
   AddHandler(dispatcher, v1::ADMIN_BREAK_LOCK, parts, ServeBreakLock);
   AddHandler(dispatcher, v1::ADMIN_EVICT_SESSION, parts, EvictSession);

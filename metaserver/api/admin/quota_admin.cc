@@ -6,7 +6,6 @@
 
 #include "common/cluster_version.h"
 #include "common/logging.h"
-#include "metaserver/api/admin/handlers.h"
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/find_inode.h"
@@ -61,7 +60,7 @@ Result<v1::SetQuotaResponse> DescribeChange(const ReadView& view, QuotaId quota,
   return response;
 }
 
-void ProposeQuota(const QuotaAdminParts& parts, const SetQuotaCall& call) {
+void ProposeQuota(const AdminContext& parts, const SetQuotaCall& call) {
   const Result<QuotaId> quota = QuotaNamedBy(*parts.state->View(), call.request().subject());
   if (!quota) return call.Fail(quota.error());
   v1::Command command;
@@ -76,7 +75,7 @@ void ProposeQuota(const QuotaAdminParts& parts, const SetQuotaCall& call) {
 }
 
 // The directory may exist only in the queue of a mount.
-void SetQuotaOf(const QuotaAdminParts& parts, const SetQuotaCall& call) {
+void SetQuotaOf(const AdminContext& parts, const SetQuotaCall& call) {
   const v1::QuotaSubject& subject = call.request().subject();
   const bool is_known =
       subject.kind() != v1::QuotaSubject::DIRECTORY ||
@@ -87,7 +86,7 @@ void SetQuotaOf(const QuotaAdminParts& parts, const SetQuotaCall& call) {
   parts.leases->RecallAllDelegations([parts, call] { ProposeQuota(parts, call); });
 }
 
-Result<v1::ListQuotasResponse> ListQuotas(const QuotaAdminParts& parts,
+Result<v1::ListQuotasResponse> ListQuotas(const AdminContext& parts,
                                           const v1::ListQuotasRequest& request) {
   const std::unique_ptr<ReadView> view = parts.state->View();
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*view));
@@ -109,7 +108,7 @@ Result<v1::ListQuotasResponse> ListQuotas(const QuotaAdminParts& parts,
 
 }  // namespace
 
-void RegisterQuotaAdmin(Dispatcher& dispatcher, QuotaAdminParts parts) {
+void RegisterQuotaAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
   AddHandler(dispatcher, v1::ADMIN_SET_QUOTA, parts, SetQuotaOf);
   AddHandler(dispatcher, v1::ADMIN_LIST_QUOTAS, parts, ListQuotas);
 }

@@ -9,7 +9,6 @@
 #include "common/logging.h"
 #include "common/printable.h"
 #include "common/units.h"
-#include "metaserver/api/admin/handlers.h"
 #include "metaserver/leader/disks/cluster_shape.h"
 #include "metaserver/leader/disks/release.h"
 #include "metaserver/leader/disks/repair_state.h"
@@ -28,8 +27,7 @@ constexpr uint64_t kLongestMaintenance = 30ull * 24 * 3600;  // seconds
 
 using RemoveDone = std::function<void(Result<v1::RemoveServerResponse>)>;
 
-Result<v1::Command> MakeSetServer(const ServerAdminParts& parts,
-                                  const v1::SetServerRequest& request) {
+Result<v1::Command> MakeSetServer(const AdminContext& parts, const v1::SetServerRequest& request) {
   const bool maintenance = request.state() == v1::SERVER_MAINTENANCE;
   if (maintenance &&
       (request.maintenance_seconds() == 0 || request.maintenance_seconds() > kLongestMaintenance)) {
@@ -50,7 +48,7 @@ Result<v1::Command> MakeSetServer(const ServerAdminParts& parts,
 }
 
 // The command that records who has done something to a server.
-v1::Command MakeServerEvent(const ServerAdminParts& parts, const char* code, uint32_t server,
+v1::Command MakeServerEvent(const AdminContext& parts, const char* code, uint32_t server,
                             const std::string& what, const PeerIdentity& peer) {
   const auto map = parts.maps->Get();
   const bool known = map.has_value() && (*map)->servers.contains(ServerId(server));
@@ -66,7 +64,7 @@ v1::Command MakeServerEvent(const ServerAdminParts& parts, const char* code, uin
 }
 
 // Replies even if the event is lost with the leadership, because the change has happened.
-void RecordAndReply(const ServerAdminParts& parts, const v1::Command& event, const auto& call,
+void RecordAndReply(const AdminContext& parts, const v1::Command& event, const auto& call,
                     const auto& response) {
   parts.state->Propose(event, [call, response](const auto&) { call.Reply(response); });
 }
@@ -79,7 +77,7 @@ std::pair<const char*, std::string> DescribeChange(const v1::SetServerRequest& r
                                             DurationInWords(request.maintenance_seconds()))};
 }
 
-void ServeSetServer(const ServerAdminParts& parts,
+void ServeSetServer(const AdminContext& parts,
                     const Call<v1::SetServerRequest, v1::SetServerResponse>& call) {
   const v1::SetServerRequest& request = call.request();
   Result<v1::Command> command = MakeSetServer(parts, request);
@@ -93,7 +91,7 @@ void ServeSetServer(const ServerAdminParts& parts,
   });
 }
 
-void ProposeRemoval(const ServerAdminParts& parts, const v1::RemoveServerRequest& request,
+void ProposeRemoval(const AdminContext& parts, const v1::RemoveServerRequest& request,
                     RemoveDone done) {
   v1::Command command;
   // In another term it may have been given a lease (C1).
@@ -112,7 +110,7 @@ void ProposeRemoval(const ServerAdminParts& parts, const v1::RemoveServerRequest
 }
 
 // The groups that have other copies let go of it; for those that may have none it takes a word.
-void ReleaseAndRemove(const ServerAdminParts& parts, const MapSnapshot& map,
+void ReleaseAndRemove(const AdminContext& parts, const MapSnapshot& map,
                       const v1::RemoveServerRequest& request, RemoveDone done) {
   const ServerId server(request.server());
   Release release = PlanRelease(map, *parts.registry, server);
@@ -128,7 +126,7 @@ void ReleaseAndRemove(const ServerAdminParts& parts, const MapSnapshot& map,
 
 // A server that is up is drained first; only of one that is gone for good anything is given up.
 // Whether anything is left is decided by the command itself.
-void TryRemoveServer(const ServerAdminParts& parts, const v1::RemoveServerRequest& request,
+void TryRemoveServer(const AdminContext& parts, const v1::RemoveServerRequest& request,
                      RemoveDone done) {
   const auto map = parts.maps->Get();
   if (!map.has_value()) return done(Fail(map.error()));
@@ -153,7 +151,7 @@ void TryRemoveServer(const ServerAdminParts& parts, const v1::RemoveServerReques
             request.server()));
 }
 
-void ServeRemoveServer(const ServerAdminParts& parts,
+void ServeRemoveServer(const AdminContext& parts,
                        const Call<v1::RemoveServerRequest, v1::RemoveServerResponse>& call) {
   const v1::Command event =
       MakeServerEvent(parts, "SERVER_REMOVED", call.request().server(), "removed", call.peer());
@@ -162,7 +160,7 @@ void ServeRemoveServer(const ServerAdminParts& parts,
   });
 }
 
-void ServeSetSettings(const ServerAdminParts& parts,
+void ServeSetSettings(const AdminContext& parts,
                       const Call<v1::SetSettingsRequest, v1::SetSettingsResponse>& call) {
   const v1::SetSettingsRequest& request = call.request();
   if (request.settings().grace_seconds() > kLongestMaintenance) {
@@ -175,7 +173,7 @@ void ServeSetSettings(const ServerAdminParts& parts,
   ProposeFor(call, *parts.state, std::move(command), [call](const auto&) { call.Reply({}); });
 }
 
-Result<v1::StartScrubResponse> ScrubOrders(const ServerAdminParts& parts, uint32_t server) {
+Result<v1::StartScrubResponse> ScrubOrders(const AdminContext& parts, uint32_t server) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts.maps->Get());
   v1::StartScrubResponse response;
   for (const auto& [id, record] : map->servers) {
@@ -185,7 +183,7 @@ Result<v1::StartScrubResponse> ScrubOrders(const ServerAdminParts& parts, uint32
   return response;
 }
 
-void ServeStartScrub(const ServerAdminParts& parts,
+void ServeStartScrub(const AdminContext& parts,
                      const Call<v1::StartScrubRequest, v1::StartScrubResponse>& call) {
   v1::Command command;
   command.mutable_start_scrub()->set_server(call.request().server());
@@ -194,7 +192,7 @@ void ServeStartScrub(const ServerAdminParts& parts,
   });
 }
 
-Result<v1::SkipGraceResponse> SkipGrace(const ServerAdminParts& parts,
+Result<v1::SkipGraceResponse> SkipGrace(const AdminContext& parts,
                                         const v1::SkipGraceRequest& request) {
   if (!parts.state->Serves()) {
     return Fail(ErrorCode::kNotLeader, "only the leader has the status of the chunkservers");
@@ -211,8 +209,7 @@ Result<v1::SkipGraceResponse> SkipGrace(const ServerAdminParts& parts,
   return v1::SkipGraceResponse();
 }
 
-Result<v1::GetRepairResponse> GetRepair(const ServerAdminParts& parts,
-                                        const v1::GetRepairRequest&) {
+Result<v1::GetRepairResponse> GetRepair(const AdminContext& parts, const v1::GetRepairRequest&) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts.maps->Get());
   v1::GetRepairResponse response;
   *response.mutable_settings() = map->settings;
@@ -229,7 +226,7 @@ Result<v1::GetRepairResponse> GetRepair(const ServerAdminParts& parts,
   return response;
 }
 
-Result<v1::ListEventsResponse> ListEvents(const ServerAdminParts& parts,
+Result<v1::ListEventsResponse> ListEvents(const AdminContext& parts,
                                           const v1::ListEventsRequest& request) {
   v1::ListEventsResponse response;
   const int limit =
@@ -245,7 +242,7 @@ Result<v1::ListEventsResponse> ListEvents(const ServerAdminParts& parts,
 
 }  // namespace
 
-void RegisterServerAdmin(Dispatcher& dispatcher, ServerAdminParts parts) {
+void RegisterServerAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
   AddHandler(dispatcher, v1::ADMIN_SET_SERVER, parts, ServeSetServer);
   AddHandler(dispatcher, v1::ADMIN_REMOVE_SERVER, parts, ServeRemoveServer);
   AddHandler(dispatcher, v1::ADMIN_SET_SETTINGS, parts, ServeSetSettings);

@@ -4,7 +4,7 @@
 
 #include "common/cluster_version.h"
 #include "common/logging.h"
-#include "metaserver/api/admin/handlers.h"
+#include "metaserver/leader/group/metaserver_group.h"
 
 namespace cairn {
 namespace {
@@ -44,7 +44,7 @@ void ProposeVersion(ReplicatedState& state, Term term, const FinalizeCall& call)
   });
 }
 
-void FinalizeUpgrade(const UpgradeAdminParts& parts, const FinalizeCall& call) {
+void FinalizeUpgrade(const AdminContext& parts, const FinalizeCall& call) {
   if (!parts.state->Serves() || !parts.state->IsBorn()) {
     return call.Fail(
         Status(ErrorCode::kNotLeader, "this metaserver is not the leader of a cluster"));
@@ -62,7 +62,7 @@ void FinalizeUpgrade(const UpgradeAdminParts& parts, const FinalizeCall& call) {
 
 }  // namespace
 
-void RegisterUpgradeAdmin(Dispatcher& dispatcher, UpgradeAdminParts parts) {
+void RegisterUpgradeAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
   AddHandler(dispatcher, v1::ADMIN_FINALIZE_UPGRADE, parts, FinalizeUpgrade);
   dispatcher.Handle<v1::PrepareUpgradeRequest, v1::PrepareUpgradeResponse>(
       v1::ADMIN_PREPARE_UPGRADE,

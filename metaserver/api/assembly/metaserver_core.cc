@@ -19,15 +19,22 @@ MetaserverCore::MetaserverCore(CoreParts parts) : CoreParts(std::move(parts)) {
   membership.SetEras(&eras);
   snapshots.SetEras(&eras);
   ObserveState();
-  const auto evict = std::bind_front(&SessionKeeper::ShutOut, &metadata.keeper());
   metadata.Register(handlers);
   RegisterChunkLookup(handlers, state);
-  RegisterExportAdmin(handlers, {&state, evict});
-  RegisterLayoutAdmin(handlers, {&state, &maps, &registry, &leases});
-  RegisterLockAdmin(handlers,
-                    {&state, std::bind_front(&Proposer::TellWoken, &metadata.proposer()), evict});
-  RegisterQuotaAdmin(handlers, {&state, &metadata.proposer(), &leases, &notices});
-  RegisterServerAdmin(handlers, {&state, &maps, &registry, &clock});
+  const AdminContext admin{&state,
+                           &maps,
+                           &registry,
+                           &clock,
+                           &metadata.proposer(),
+                           &leases,
+                           &notices,
+                           std::bind_front(&Proposer::TellWoken, &metadata.proposer()),
+                           std::bind_front(&SessionKeeper::ShutOut, &metadata.keeper())};
+  RegisterExportAdmin(handlers, admin);
+  RegisterLayoutAdmin(handlers, admin);
+  RegisterLockAdmin(handlers, admin);
+  RegisterQuotaAdmin(handlers, admin);
+  RegisterServerAdmin(handlers, admin);
 }
 
 void MetaserverCore::ObserveState() {

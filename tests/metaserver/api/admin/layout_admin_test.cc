@@ -17,7 +17,9 @@ constexpr InodeId kDirectory{7};
 class LayoutAdminTest : public ClusterFixture {
  protected:
   LayoutAdminTest() {
-    RegisterLayoutAdmin(dispatcher_, {&state_, maps_.get(), registry_.get(), &leases_});
+    RegisterLayoutAdmin(
+        dispatcher_,
+        {.state = &state_, .maps = maps_.get(), .registry = registry_.get(), .leases = &leases_});
   }
   void SetUp() override { BuildWithDirectory(kMaxClusterVersion); }
   void BuildWithDirectory(uint32_t version) {

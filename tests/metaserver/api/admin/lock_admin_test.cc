@@ -11,11 +11,13 @@ class LockAdminTest : public LockedCluster {
   LockAdminTest() {
     RegisterLockAdmin(
         dispatcher_,
-        {&state_, [this](const v1::Outcome& outcome) { woken_ += outcome.woken_size() / 2; },
-         [this](SessionId session, const auto& done) {
-           ShutOut(session.value);
-           done(OkStatus());
-         }});
+        {.state = &state_,
+         .tell = [this](const v1::Outcome& outcome) { woken_ += outcome.woken_size() / 2; },
+         .shut_out =
+             [this](SessionId session, const auto& done) {
+               ShutOut(session.value);
+               done(OkStatus());
+             }});
   }
   Status Evict(uint64_t session) {
     v1::EvictSessionRequest request;

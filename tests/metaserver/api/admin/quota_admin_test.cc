@@ -9,8 +9,10 @@ namespace {
 using QuotaAdminTest = DelegationServiceTest;
 
 TEST_F(QuotaAdminTest, QuotasAreListedInPagesAndNoSubjectPassesForAnother) {
-  RegisterQuotaAdmin(*dispatcher_,
-                     {state_.get(), &service_->proposer(), leases_.get(), notices_.get()});
+  RegisterQuotaAdmin(*dispatcher_, {.state = state_.get(),
+                                    .proposer = &service_->proposer(),
+                                    .leases = leases_.get(),
+                                    .notices = notices_.get()});
   const auto set = [&](v1::QuotaSubject::Kind kind, uint64_t id) {
     v1::SetQuotaRequest request;
     request.mutable_subject()->set_kind(kind);
