@@ -18,6 +18,10 @@
 
 namespace cairn {
 
+inline Status NotLeaderError() {
+  return {ErrorCode::kNotLeader, "this metaserver is not the leader"};
+}
+
 // Thread-safe.
 class ReplicatedState {
  public:

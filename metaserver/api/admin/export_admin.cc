@@ -33,7 +33,7 @@ Result<InodeId> FindExportDirectory(const ReadView& view, const std::string& pat
 }
 
 Result<v1::Export> CompleteExport(ReplicatedState& state, v1::Export rule) {
-  if (!state.Serves()) return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (!state.Serves()) return Fail(NotLeaderError());
   RETURN_IF_ERROR(CheckIdentityName(rule.name()));
   // A restriction of a newer release must not be stored and then ignored.
   if (!v1::SquashMode_IsValid(rule.squash()) ||

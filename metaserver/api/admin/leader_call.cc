@@ -53,7 +53,7 @@ std::shared_ptr<ServerCall> MakeLeaderCall(std::shared_ptr<ServerCall> call,
                                            ReplicatedState& state) {
   const Term term = state.ServingTerm();
   if (term != Term()) return std::make_shared<LeaderCall>(std::move(call), state, term);
-  call->Fail(Status(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+  call->Fail(NotLeaderError());
   return nullptr;
 }
 

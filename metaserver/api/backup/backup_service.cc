@@ -33,7 +33,7 @@ Result<Page> BackupService::ServePage(std::map<std::string, Job<Source, Page>>& 
   }
   if (!jobs.contains(id)) {
     if (!parts_.state->Serves()) {
-      return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
+      return Fail(NotLeaderError());
     }
     if (page != 0) {
       return Fail(ErrorCode::kNotFound,

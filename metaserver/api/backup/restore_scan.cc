@@ -72,7 +72,7 @@ Status RestoreScan::BeginConfirm() {
 
 Status RestoreScan::Begin() {
   term_ = parts_.state->ServingTerm();
-  if (term_ == Term()) return Status(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (term_ == Term()) return NotLeaderError();
   RETURN_IF_ERROR(FindDisks());
   if (request_.confirm() && !page_.end()) RETURN_IF_ERROR(BeginConfirm());
   if (page_.end()) return OkStatus();

@@ -51,7 +51,7 @@ void ProposeRemoval(const HandlerParts& parts, SessionId session, const RemovalT
   // The holders are known for this term only.
   command.set_only_in_term(parts.state.ServingTerm().value);
   if (command.only_in_term() == 0) {
-    return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+    return done(Fail(NotLeaderError()));
   }
   const InodeId victim = targets.victim;
   command.set_expected_victim(victim.value);

@@ -27,10 +27,6 @@ Status CheckGroupsOfFile(const v1::FileMap& file, const MapSnapshot& map,
   return group ? Status(ErrorCode::kDeadlineExceeded, unsynced.at(*group)) : OkStatus();
 }
 
-Status NoLeaderForEras() {
-  return Status::Error(ErrorCode::kNotLeader, "this metaserver is not the leader");
-}
-
 }  // namespace
 
 EraWatch::EraWatch(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry,
@@ -50,7 +46,7 @@ void EraWatch::Stop() {
     absl::MutexLock lock(&mu_);
     is_stopped_ = true;
   }
-  TellWaiters(NoLeaderForEras());
+  TellWaiters(NotLeaderError());
 }
 
 void EraWatch::Hear(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& response) {
@@ -73,7 +69,7 @@ void EraWatch::Await(Stage stage, uint64_t era, Deadline deadline,
   const bool is_reached = EraAt(progress_, stage) >= era;
   if (is_reached || is_stopped_) {
     lock.Release();
-    return done(is_reached ? OkStatus() : NoLeaderForEras());
+    return done(is_reached ? OkStatus() : NotLeaderError());
   }
   waiters_.push_back({stage, era, deadline, std::move(done)});
   lock.Release();
@@ -105,7 +101,7 @@ bool EraWatch::LostPowerSince(uint64_t map_version) {
 
 Result<bool> EraWatch::Advance() {
   const Term term = state_.ServingTerm();
-  if (term == Term()) return Fail(NoLeaderForEras());
+  if (term == Term()) return Fail(NotLeaderError());
   // The era is read first. A disk that is gone by now gets its next lease with that era.
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> books, admission_.Get());
   if (books->era == 0) return false;

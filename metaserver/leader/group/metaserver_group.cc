@@ -169,8 +169,7 @@ bool MetaserverGroup::WasNamed(ServerId id) const {
 void MetaserverGroup::Add(const v1::AddMetaserverRequest& request, Added done) {
   const Result<std::string> address = FormatMetaserver(request.address());
   if (!address) return done(Fail(address.error()));
-  if (!parts_.state->Serves())
-    return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+  if (!parts_.state->Serves()) return done(Fail(NotLeaderError()));
   const raft::Membership membership = this->membership();
   for (ServerId id : membership.All()) {
     if (*membership.AddressOf(id) == *address) return done(AdvanceMember(id));
@@ -317,8 +316,7 @@ Result<v1::AddMetaserverResponse> MetaserverGroup::AddLearner(ServerId id,
 
 Result<v1::RemoveMetaserverResponse> MetaserverGroup::Remove(
     const v1::RemoveMetaserverRequest& request) {
-  if (!parts_.state->Serves())
-    return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (!parts_.state->Serves()) return Fail(NotLeaderError());
   const ServerId id(request.server());
   const RaftNodeStatus status = parts_.node->Describe();
   v1::RemoveMetaserverResponse response;

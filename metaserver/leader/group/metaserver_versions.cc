@@ -80,7 +80,7 @@ Status MetaserverGroup::PrepareAllNow(uint32_t version) {
 
 void MetaserverGroup::PrepareAll(uint32_t version, Prepared done) {
   const Term term = parts_.state->ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+  if (term == Term()) return done(Fail(NotLeaderError()));
   caller_.Submit([this, version, term, done = std::move(done)] {
     const Status status = PrepareAllNow(version);
     status.ok() ? done(term) : done(Fail(status));

@@ -86,7 +86,7 @@ struct JobProposer::Attempt {
 
 void JobProposer::Propose(v1::Command command, const v1::TreeJobOrder& order, Proposer::Done done) {
   const Term term = parts_.state.ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+  if (term == Term()) return done(Fail(NotLeaderError()));
   auto inodes = FindEndangeredDatabases(*parts_.state.View(), command.tree_job());
   if (!inodes) return done(Fail(inodes.error()));
   const auto attempt = std::make_shared<Attempt>();

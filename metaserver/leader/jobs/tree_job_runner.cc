@@ -84,7 +84,7 @@ void TreeJobRunner::StartWithLiveFile(v1::Command start, const Proposer::Done& d
                      "a clone of a live file cannot replace an existing target"));
   }
   const Term term = parts_.state.ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+  if (term == Term()) return done(Fail(NotLeaderError()));
   start.set_only_in_term(term.value);
   const auto propose = [this, start, done](Result<ColdHold> hold) mutable {
     if (!hold) return done(Fail(AsFinalFailure(hold.error())));

@@ -32,7 +32,7 @@ Status NoLongerWanted() {
 void Transactor::Run(v1::TransactCommand transact, std::function<bool()> is_wanted, Done done) {
   const bool only_reads = IsReadOnly(transact.request());
   const Term term = parts_.state.ServingTerm();
-  if (term == Term()) return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+  if (term == Term()) return done(Fail(NotLeaderError()));
   const auto pending =
       std::make_shared<Pending>(Pending{{}, term, std::move(is_wanted), std::move(done)});
   *pending->command.mutable_transact() = std::move(transact);
@@ -101,9 +101,7 @@ void Transactor::Propose(const PendingPtr& pending, const Footprint& footprint,
                          LeaseTable::Change change) {
   const Term term = parts_.state.ServingTerm();
   if (term != pending->term || !pending->is_wanted()) {
-    pending->done(Fail(term != pending->term
-                           ? Status(ErrorCode::kNotLeader, "this metaserver is not the leader")
-                           : NoLongerWanted()));
+    pending->done(Fail(term != pending->term ? NotLeaderError() : NoLongerWanted()));
     return EndTurn(footprint.victims);
   }
   v1::Command command = pending->command;

@@ -292,7 +292,7 @@ Status ChunkCheck::CheckRange(Walk& walk) {
 Result<v1::CheckChunksResponse> ChunkCheck::Page(const v1::CheckChunksRequest& request,
                                                  Deadline deadline) {
   const Term term = state_.ServingTerm();
-  if (term == Term()) return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (term == Term()) return Fail(NotLeaderError());
   if (!state_.IsBorn()) return Fail(ErrorCode::kUnavailable, "the cluster is not initialized");
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   if (map->restoring) return Fail(RestoreNotConfirmed());
