@@ -2,6 +2,7 @@
 
 #include "metaserver/api/admin/cluster_service.h"
 #include "metaserver/api/admin/divergence_admin.h"
+#include "metaserver/api/admin/handlers.h"
 #include "metaserver/api/admin/upgrade_admin.h"
 #include "metaserver/api/admin/user_health.h"
 #include "metaserver/leader/accounting/change_feed.h"
@@ -29,11 +30,13 @@ MetaserverServices::MetaserverServices(MetaserverCore& core, const Parts& parts,
   RegisterClusterService(
       core.handlers, core.membership, core.activation, [this] { return parts_.group.Members(); },
       core.self);
-  RegisterDivergenceAdmin(core.handlers,
-                          {&core.state, &core.maps, &core.registry, &parts.channels});
+  AdminContext admin{&core.state, &core.maps, &core.registry};
+  admin.group = &parts.group;
+  admin.channels = &parts.channels;
+  RegisterDivergenceAdmin(core.handlers, admin);
   RegisterRaftService(core.handlers, parts.storage.node(),
                       [this] { return parts_.storage.directory().identity().cluster_id; });
-  RegisterUpgradeAdmin(core.handlers, {&core.state, &core.maps, &core.registry, &parts.group});
+  RegisterUpgradeAdmin(core.handlers, admin);
   Serve(diagnostics_);
   Serve(overviews_);
   Serve(checks_);
@@ -50,9 +53,8 @@ MetaserverServices::MetaserverServices(MetaserverCore& core, const Parts& parts,
 void MetaserverServices::ServePoolRemoval() {
   const auto remove = [this](const auto& call) {
     const auto is_wanted = [this] { return !core_.tasks.is_stopping() && core_.state.Serves(); };
-    const Status removed = RemovePool({core_.state, core_.maps, core_.merge, core_.clock},
-                                      core_.registry, PoolId(call.request().pool()), is_wanted);
-    removed.ok() ? call.Reply({}) : call.Fail(removed);
+    ReplyWithStatus(call, RemovePool({core_.state, core_.maps, core_.merge, core_.clock},
+                                     core_.registry, PoolId(call.request().pool()), is_wanted));
   };
   core_.handlers.Handle<v1::RemovePoolRequest, v1::RemovePoolResponse>(
       v1::ADMIN_REMOVE_POOL, [this, remove](const auto& call) {
@@ -83,9 +85,8 @@ AdminServiceParts MetaserverServices::AdminParts() {
           [this](SessionId id) { return core_.sessions.OpenFiles(id); },
           [this](SessionId id) { return core_.sessions.Silence(id); },
           [this](SessionId id) { return core_.leases.LeasesOf(id); },
-          [this] { return core_.sessions.Troubles(); },
+          &core_.sessions,
           parts_.tls,
-          [this] { return core_.sessions.Certificates(); },
           &census_,
           &core_.space_census,
           [this] { return core_.snapshots.schedules().Troubles(); },
@@ -108,8 +109,7 @@ void MetaserverServices::AskLeaderForRevision(
     const std::function<void(const Result<uint64_t>&)>& done) {
   const auto finish = [done](const Result<RawReply>& reply) {
     if (!reply) return done(Fail(reply.error()));
-    const Result<v1::FeedStatus> feed = reply->Parse<v1::FeedStatus>();
-    feed ? done(feed->newest()) : done(Fail(feed.error()));
+    done(reply->Parse<v1::FeedStatus>().map(&v1::FeedStatus::newest));
   };
   const std::shared_ptr<Channel> leader = ChannelToOtherLeader();
   if (leader == nullptr)

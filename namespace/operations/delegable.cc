@@ -3,7 +3,6 @@
 #include "common/cluster_version.h"
 #include "namespace/operations/operations.h"
 #include "namespace/rows/rows.h"
-#include "namespace/rows/schema.h"
 
 namespace cairn {
 
@@ -21,7 +20,7 @@ Result<v1::Outcome> RunDelegable(const v1::Command& command, MetadataTransaction
 }
 
 Result<uint64_t> VersionOf(const ReadView& view, InodeId inode) {
-  ASSIGN_OR_RETURN(const auto record, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, inode));
   return record ? record->attributes().version() : 0;
 }
 

@@ -113,7 +113,7 @@ Result<v1::ReadDirectoryResponse> ListDirectory(const ReadView& view,
                                                 const v1::ReadDirectoryRequest& request,
                                                 bool may_read) {
   const InodeId id(request.inode());
-  ASSIGN_OR_RETURN(auto directory, LoadRow<v1::InodeRecord>(view, schema::InodeKey(id)));
+  ASSIGN_OR_RETURN(auto directory, FindInodeRow(view, id));
   EntryCollector collector(view, request);
   if (!directory) return collector.Finish(0);  // removed while open: empty
   if (!IsDirectory(*directory)) return Fail(ErrorCode::kNotDirectory, "inode {}", id);
@@ -146,13 +146,12 @@ Result<v1::ListXattrsResponse> ListXattrNames(const ReadView& view,
   if (!attributes.access_acl().empty()) response.add_names(std::string(kAccessAclName));
   if (!attributes.default_acl().empty()) response.add_names(std::string(kDefaultAclName));
   if (attributes.xattrs() == 0) return response;
-  const std::string prefix = schema::XattrPrefix(InodeId(attributes.inode()));
-  RETURN_IF_ERROR(ScanRows<v1::XattrRecord>(view, prefix, prefix, [&](auto, v1::XattrRecord row) {
-    if (ListsXattr(request.caller(), row.name())) {
-      response.add_names(std::move(*row.mutable_name()));
-    }
-    return true;
-  }));
+  RETURN_IF_ERROR(VisitRows<v1::XattrRecord>(view, schema::XattrPrefix(InodeId(attributes.inode())),
+                                             [&](auto, v1::XattrRecord row) {
+                                               if (ListsXattr(request.caller(), row.name())) {
+                                                 response.add_names(std::move(*row.mutable_name()));
+                                               }
+                                             }));
   return response;
 }
 

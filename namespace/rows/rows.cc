@@ -10,14 +10,18 @@ Status ParseRow(std::string_view key, std::string_view value, google::protobuf::
                        key.substr(0, 1), row.GetTypeName());
 }
 
+Result<std::optional<v1::InodeRecord>> FindInodeRow(const ReadView& view, InodeId inode) {
+  return LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode));
+}
+
 Result<v1::InodeRecord> LoadInode(const ReadView& view, InodeId inode) {
-  ASSIGN_OR_RETURN(auto row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto row, FindInodeRow(view, inode));
   if (!row) return Fail(ErrorCode::kStaleHandle, "inode {} no longer exists", inode);
   return *std::move(row);
 }
 
 Result<v1::InodeRecord> LoadDirectory(const ReadView& view, InodeId inode) {
-  ASSIGN_OR_RETURN(auto row, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto row, FindInodeRow(view, inode));
   if (!row) return Fail(ErrorCode::kNotFound, "directory {} no longer exists", inode);
   if (!IsDirectory(*row)) return Fail(ErrorCode::kNotDirectory, "inode {}", inode);
   return *std::move(row);
@@ -43,14 +47,17 @@ Result<v1::DentryRecord> LoadEntry(const ReadView& view, InodeId parent, std::st
   return *std::move(entry);
 }
 
-Result<bool> IsEmptyDirectory(const ReadView& view, InodeId inode) {
-  bool empty = true;
-  const std::string prefix = schema::DentryPrefix(inode);
+Result<bool> HasRows(const ReadView& view, std::string_view prefix) {
+  bool found = false;
   RETURN_IF_ERROR(view.Scan(prefix, prefix, [&](std::string_view, std::string_view) {
-    empty = false;
+    found = true;
     return false;
   }));
-  return empty;
+  return found;
+}
+
+Result<bool> IsEmptyDirectory(const ReadView& view, InodeId inode) {
+  return HasRows(view, schema::DentryPrefix(inode)).map(std::logical_not());
 }
 
 Result<v1::StateRecord> LoadState(const ReadView& view) {

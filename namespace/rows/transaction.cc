@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "namespace/rows/scan_rows.h"
 #include "namespace/runs.h"
 
 namespace cairn {
@@ -55,6 +56,13 @@ Result<std::optional<std::string>> MetadataTransaction::Get(std::string_view key
   return value;
 }
 
+Status MetadataTransaction::EraseAll(std::string_view prefix) {
+  std::vector<std::string> keys;
+  RETURN_IF_ERROR(VisitRawRows(*this, prefix, [&](auto key, auto) { keys.emplace_back(key); }));
+  for (std::string& key : keys) Erase(std::move(key));
+  return OkStatus();
+}
+
 Status MetadataTransaction::Scan(
     std::string_view prefix, std::string_view from,
     const std::function<bool(std::string_view, std::string_view)>& visit) const {
@@ -80,7 +88,7 @@ void MetadataTransaction::PutNumber(std::string key, uint64_t value) {
 // The operation has read the same row without an error, and one of the store is remembered.
 std::optional<InodeSummary> MetadataTransaction::BeginInodeChange(InodeId inode,
                                                                   v1::InodeRecord* next) {
-  const auto loaded = LoadRow<v1::InodeRecord>(*this, schema::InodeKey(inode));
+  const auto loaded = FindInodeRow(*this, inode);
   if (!loaded) return std::nullopt;
   const std::optional<v1::InodeRecord>& stored = *loaded;
   if (!stored) return std::nullopt;
@@ -131,18 +139,9 @@ void MetadataTransaction::RemoveInode(const v1::InodeRecord& inode) {
     state_.set_file_bytes(state_.file_bytes() - inode.attributes().size());
     Erase(schema::TrimKey(id));
   }
-  if (inode.attributes().xattrs() > 0) EraseAll(schema::XattrPrefix(id));
+  // An error of the store is remembered, as any is.
+  if (inode.attributes().xattrs() > 0) (void)EraseAll(schema::XattrPrefix(id)).ok();
   Erase(schema::InodeKey(id));
-}
-
-// An error of the store is remembered, as any is.
-void MetadataTransaction::EraseAll(const std::string& prefix) {
-  std::vector<std::string> keys;
-  (void)Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
-    keys.emplace_back(key);
-    return true;
-  });
-  for (std::string& key : keys) Erase(std::move(key));
 }
 
 void MetadataTransaction::AddEntry(InodeId parent, std::string_view name, InodeId child,

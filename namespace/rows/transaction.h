@@ -59,6 +59,7 @@ class MetadataTransaction final : public ReadView {
   void PutNumber(std::string key, uint64_t value);
   void PutBytes(std::string key, std::string row) { rows_.Put(std::move(key), std::move(row)); }
   void Erase(std::string key) { rows_.Erase(std::move(key)); }
+  Status EraseAll(std::string_view prefix);
 
   // Only the following methods may write inodes and names, because they fill the ChangeSet.
 
@@ -122,7 +123,6 @@ class MetadataTransaction final : public ReadView {
  private:
   MetadataTransaction(const ReadView& base, v1::StateRecord state)
       : base_(&base), rows_(base), state_(state), marked_state_(std::move(state)) {}
-  void EraseAll(const std::string& prefix);
   // Tells the observer of rows, and returns how the inode was.
   std::optional<InodeSummary> BeginInodeChange(InodeId inode, v1::InodeRecord* next);
   void PutInode(v1::InodeRecord& inode, const std::optional<InodeSummary>& before);

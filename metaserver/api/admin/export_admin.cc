@@ -9,7 +9,6 @@
 #include "common/logging.h"
 #include "metaserver/leader/access/export_scope.h"
 #include "metaserver/reports/search/where.h"
-#include "metaserver/runtime/outcome.h"
 #include "namespace/rows/scan_rows.h"
 #include "rpc/roles.h"
 
@@ -34,7 +33,7 @@ Result<InodeId> FindExportDirectory(const ReadView& view, const std::string& pat
 }
 
 Result<v1::Export> CompleteExport(ReplicatedState& state, v1::Export rule) {
-  if (!state.Serves()) return Fail(ErrorCode::kNotLeader, "this metaserver is not the leader");
+  if (!state.Serves()) return Fail(NotLeaderError());
   RETURN_IF_ERROR(CheckIdentityName(rule.name()));
   // A restriction of a newer release must not be stored and then ignored.
   if (!v1::SquashMode_IsValid(rule.squash()) ||
@@ -51,15 +50,10 @@ Result<v1::Export> CompleteExport(ReplicatedState& state, v1::Export rule) {
 }
 
 Result<std::vector<SessionId>> FindOutdatedSessions(const ReadView& view) {
-  std::vector<v1::SessionRecord> sessions;
-  const auto collect = [&](std::string_view, v1::SessionRecord session) {
-    if (!session.certificate().empty()) sessions.push_back(std::move(session));
-    return true;
-  };
-  RETURN_IF_ERROR(
-      ScanRows<v1::SessionRecord>(view, schema::kSessionPrefix, schema::kSessionPrefix, collect));
+  ASSIGN_OR_RETURN(const auto sessions, LoadRows<v1::SessionRecord>(view, schema::kSessionPrefix));
   std::vector<SessionId> outdated;
   for (const v1::SessionRecord& session : sessions) {
+    if (session.certificate().empty()) continue;
     const auto rule = FindExport(view, session.certificate());
     if (!rule && rule.error().code() != ErrorCode::kAccessDenied) return Fail(rule.error());
     if (!rule || (*rule ? (*rule)->serial() : 0) != session.export_serial()) {
@@ -71,7 +65,7 @@ Result<std::vector<SessionId>> FindOutdatedSessions(const ReadView& view) {
 
 // If a session cannot be ended here, it expires: the export gate lets nothing renew it.
 template <typename Request, typename Response>
-void EndSessionsAndReply(const ExportAdminParts& parts, const Call<Request, Response>& call,
+void EndSessionsAndReply(const AdminContext& parts, const Call<Request, Response>& call,
                          Response response) {
   const auto outdated = FindOutdatedSessions(*parts.state->View());
   if (!outdated) return call.Fail(outdated.error());
@@ -86,28 +80,28 @@ void EndSessionsAndReply(const ExportAdminParts& parts, const Call<Request, Resp
   }
 }
 
-void ServeSetExport(const ExportAdminParts& parts,
+void ServeSetExport(const AdminContext& parts,
                     const Call<v1::SetExportRequest, v1::SetExportResponse>& call) {
   const Result<v1::Export> rule = CompleteExport(*parts.state, call.request().rule());
   if (!rule) return call.Fail(rule.error());
   v1::Command command;
   *command.mutable_set_export()->mutable_rule() = *rule;
-  parts.state->Propose(std::move(command), [parts, call, rule](const Result<v1::Outcome>& outcome) {
-    if (const Status status = StatusOfOutcome(outcome); !status.ok()) return call.Fail(status);
-    v1::SetExportResponse response;
-    *response.mutable_rule() = *rule;
-    response.mutable_rule()->set_serial(outcome->export_serial());
-    response.set_changed(outcome->changed());
-    response.set_first(outcome->exports_before() == 0);
-    if (outcome->changed()) {
-      LOG_INFO("export set name={} inode={} read_only={} squash={}", rule->name(), rule->inode(),
-               rule->read_only(), v1::SquashMode_Name(rule->squash()));
-    }
-    EndSessionsAndReply(parts, call, std::move(response));
-  });
+  ProposeFor(call, *parts.state, std::move(command),
+             [parts, call, rule](const v1::Outcome& outcome) {
+               v1::SetExportResponse response;
+               *response.mutable_rule() = *rule;
+               response.mutable_rule()->set_serial(outcome.export_serial());
+               response.set_changed(outcome.changed());
+               response.set_first(outcome.exports_before() == 0);
+               if (outcome.changed()) {
+                 LOG_INFO("export set name={} inode={} read_only={} squash={}", rule->name(),
+                          rule->inode(), rule->read_only(), v1::SquashMode_Name(rule->squash()));
+               }
+               EndSessionsAndReply(parts, call, std::move(response));
+             });
 }
 
-void ServeRemoveExport(const ExportAdminParts& parts,
+void ServeRemoveExport(const AdminContext& parts,
                        const Call<v1::RemoveExportRequest, v1::RemoveExportResponse>& call) {
   if (const Status named = CheckIdentityName(call.request().name()); !named.ok()) {
     return call.Fail(named);
@@ -115,28 +109,30 @@ void ServeRemoveExport(const ExportAdminParts& parts,
   v1::Command command;
   command.mutable_remove_export()->set_name(call.request().name());
   command.mutable_remove_export()->set_force(call.request().force());
-  parts.state->Propose(std::move(command), [parts, call](const Result<v1::Outcome>& outcome) {
-    if (const Status status = StatusOfOutcome(outcome); !status.ok()) return call.Fail(status);
+  ProposeFor(call, *parts.state, std::move(command), [parts, call](const v1::Outcome& outcome) {
     LOG_INFO("export removed name={}", call.request().name());
     v1::RemoveExportResponse response;
-    response.set_last(outcome->exports_before() == 1);
+    response.set_last(outcome.exports_before() == 1);
     EndSessionsAndReply(parts, call, std::move(response));
   });
 }
 
-Result<v1::ListExportsResponse> ListExports(const ReadView& view, const std::string& after) {
+Result<v1::ListExportsResponse> ListExports(const AdminContext& parts,
+                                            const v1::ListExportsRequest& request) {
+  const std::unique_ptr<ReadView> view = parts.state->View();
   v1::ListExportsResponse response;
   const auto add = [&](std::string_view, v1::Export rule) {
-    if (rule.name() == after) return true;
+    if (rule.name() == request.after()) return true;
     response.set_more(response.exports_size() == kExportsPerPage);
     if (!response.more()) *response.add_exports()->mutable_rule() = std::move(rule);
     return !response.more();
   };
-  RETURN_IF_ERROR(ScanRows<v1::Export>(view, schema::kExportPrefix, schema::ExportKey(after), add));
+  RETURN_IF_ERROR(
+      ScanRows<v1::Export>(*view, schema::kExportPrefix, schema::ExportKey(request.after()), add));
   for (v1::ExportStatus& status : *response.mutable_exports()) {
     const InodeId inode(status.rule().inode());
-    ASSIGN_OR_RETURN(const auto row, view.Get(schema::InodeKey(inode)));
-    const Result<InodeId> at_path = FindInode(view, InodeId(0), status.rule().path());
+    ASSIGN_OR_RETURN(const auto row, view->Get(schema::InodeKey(inode)));
+    const Result<InodeId> at_path = FindInode(*view, InodeId(0), status.rule().path());
     const char* place = at_path && *at_path == inode ? "ok" : "moved";
     status.set_directory(row ? place : "removed");
   }
@@ -145,15 +141,10 @@ Result<v1::ListExportsResponse> ListExports(const ReadView& view, const std::str
 
 }  // namespace
 
-void RegisterExportAdmin(Dispatcher& dispatcher, const ExportAdminParts& parts) {
-  dispatcher.Handle<v1::SetExportRequest, v1::SetExportResponse>(
-      v1::ADMIN_SET_EXPORT, [parts](const auto& call) { ServeSetExport(parts, call); });
-  dispatcher.Handle<v1::RemoveExportRequest, v1::RemoveExportResponse>(
-      v1::ADMIN_REMOVE_EXPORT, [parts](const auto& call) { ServeRemoveExport(parts, call); });
-  dispatcher.Handle<v1::ListExportsRequest, v1::ListExportsResponse>(
-      v1::ADMIN_LIST_EXPORTS, [parts](const auto& call) {
-        call.Finish(ListExports(*parts.state->View(), call.request().after()));
-      });
+void RegisterExportAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
+  AddHandler(dispatcher, v1::ADMIN_SET_EXPORT, parts, ServeSetExport);
+  AddHandler(dispatcher, v1::ADMIN_REMOVE_EXPORT, parts, ServeRemoveExport);
+  AddHandler(dispatcher, v1::ADMIN_LIST_EXPORTS, parts, ListExports);
 }
 
 }  // namespace cairn

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <utility>
 
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
@@ -11,7 +10,6 @@
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/reports/search/where.h"
 #include "metaserver/runtime/map_pages.h"
-#include "metaserver/runtime/outcome.h"
 
 namespace cairn {
 namespace {
@@ -38,8 +36,7 @@ Status CheckNewPool(uint32_t copies, const MapSnapshot& map, const ServerRegistr
   return CheckRoomForGroups(map, GroupCountFor(copies, in_service), copies);
 }
 
-Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
-                                const v1::SetLayoutRequest& request) {
+Result<v1::Command> MakeCommand(const AdminContext& parts, const v1::SetLayoutRequest& request) {
   if (!parts.state->Serves()) {
     return Fail(ErrorCode::kNotLeader, "only the leader has the status of the chunkservers");
   }
@@ -58,19 +55,17 @@ Result<v1::Command> MakeCommand(const LayoutAdminParts& parts,
 }
 
 // No mount gets a lease on the directory while `change` exists.
-void ProposeLayout(const LayoutAdminParts& parts, const v1::Command& command,
+void ProposeLayout(const AdminContext& parts, const v1::Command& command,
                    const LeaseTable::Change& change, const SetLayoutCall& call) {
   const v1::SetLayoutCommand& set = command.set_layout();
-  parts.state->Propose(command, [set, change, call](const Result<v1::Outcome>& outcome) {
-    const Status status = StatusOfOutcome(outcome);
-    if (!status.ok()) return call.Fail(status);
+  ProposeFor(call, *parts.state, command, [set, change, call](const v1::Outcome&) {
     LOG_INFO("layout set inode={} copies={} chunk_size={} inherit={}", set.inode(), set.copies(),
              set.chunk_size(), set.inherit());
     call.Reply({});
   });
 }
 
-void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
+void ServeSetLayout(const AdminContext& parts, const SetLayoutCall& call) {
   const Result<v1::Command> command = MakeCommand(parts, call.request());
   if (!command.has_value()) return call.Fail(command.error());
   parts.leases->BeginChange(SessionId(0), InodesChangedBy(*command),
@@ -81,9 +76,8 @@ void SetLayout(const LayoutAdminParts& parts, const SetLayoutCall& call) {
 
 }  // namespace
 
-void RegisterLayoutAdmin(Dispatcher& dispatcher, LayoutAdminParts parts) {
-  dispatcher.Handle<v1::SetLayoutRequest, v1::SetLayoutResponse>(
-      v1::ADMIN_SET_LAYOUT, [parts](const SetLayoutCall& call) { SetLayout(parts, call); });
+void RegisterLayoutAdmin(Dispatcher& dispatcher, const AdminContext& parts) {
+  AddHandler(dispatcher, v1::ADMIN_SET_LAYOUT, parts, ServeSetLayout);
 }
 
 }  // namespace cairn

@@ -40,8 +40,7 @@ Result<v1::RemovedResponse> DescribeRemoval(const ReadView& view, const v1::Outc
   response.set_inode(outcome.inode());
   response.set_still_open(outcome.still_open());
   if (outcome.inode() == 0) return response;
-  ASSIGN_OR_RETURN(const auto inode,
-                   LoadRow<v1::InodeRecord>(view, schema::InodeKey(InodeId(outcome.inode()))));
+  ASSIGN_OR_RETURN(const auto inode, FindInodeRow(view, InodeId(outcome.inode())));
   if (inode) response.set_links(inode->attributes().links());
   return response;
 }
@@ -52,7 +51,7 @@ void ProposeRemoval(const HandlerParts& parts, SessionId session, const RemovalT
   // The holders are known for this term only.
   command.set_only_in_term(parts.state.ServingTerm().value);
   if (command.only_in_term() == 0) {
-    return done(Fail(ErrorCode::kNotLeader, "this metaserver is not the leader"));
+    return done(Fail(NotLeaderError()));
   }
   const InodeId victim = targets.victim;
   command.set_expected_victim(victim.value);

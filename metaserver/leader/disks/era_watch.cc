@@ -8,7 +8,7 @@
 namespace cairn {
 namespace {
 
-// Heartbeats wake the thread. These looks are for deadlines, and for disks that have gone.
+// Heartbeats wake the task. These looks are for deadlines, and for disks that have gone.
 constexpr Duration kEraLookForWaiters = std::chrono::milliseconds(50);
 constexpr Duration kEraLook = std::chrono::milliseconds(500);
 constexpr Duration kPromptAgainAfter = std::chrono::milliseconds(250);
@@ -25,10 +25,6 @@ Status CheckGroupsOfFile(const v1::FileMap& file, const MapSnapshot& map,
   const std::optional<PgId> group =
       FindGroupOfFile(map, file, [&](PgId id) { return unsynced.contains(id); });
   return group ? Status(ErrorCode::kDeadlineExceeded, unsynced.at(*group)) : OkStatus();
-}
-
-Status NoLeaderForEras() {
-  return Status::Error(ErrorCode::kNotLeader, "this metaserver is not the leader");
 }
 
 }  // namespace
@@ -50,7 +46,7 @@ void EraWatch::Stop() {
     absl::MutexLock lock(&mu_);
     is_stopped_ = true;
   }
-  TellWaiters(NoLeaderForEras());
+  TellWaiters(NotLeaderError());
 }
 
 void EraWatch::Hear(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& response) {
@@ -73,7 +69,7 @@ void EraWatch::Await(Stage stage, uint64_t era, Deadline deadline,
   const bool is_reached = EraAt(progress_, stage) >= era;
   if (is_reached || is_stopped_) {
     lock.Release();
-    return done(is_reached ? OkStatus() : NoLeaderForEras());
+    return done(is_reached ? OkStatus() : NotLeaderError());
   }
   waiters_.push_back({stage, era, deadline, std::move(done)});
   lock.Release();
@@ -105,7 +101,7 @@ bool EraWatch::LostPowerSince(uint64_t map_version) {
 
 Result<bool> EraWatch::Advance() {
   const Term term = state_.ServingTerm();
-  if (term == Term()) return Fail(NoLeaderForEras());
+  if (term == Term()) return Fail(NotLeaderError());
   // The era is read first. A disk that is gone by now gets its next lease with that era.
   ASSIGN_OR_RETURN(const std::shared_ptr<const Admission> books, admission_.Get());
   if (books->era == 0) return false;

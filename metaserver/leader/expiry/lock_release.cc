@@ -8,19 +8,6 @@
 
 namespace cairn {
 
-namespace {
-
-Result<bool> HoldsLocks(const ReadView& view, SessionId session) {
-  bool any = false;
-  const std::string prefix = schema::LockOwnerPrefix(session);
-  RETURN_IF_ERROR(view.Scan(prefix, prefix, [&any](std::string_view, std::string_view) {
-    any = true;
-    return false;
-  }));
-  return any;
-}
-
-}  // namespace
 
 Status LockRelease::RunOnce() {
   awaits_fence_ = false;
@@ -30,16 +17,18 @@ Status LockRelease::RunOnce() {
   if (state.next_fence() <= settled_) return OkStatus();
   const uint64_t passed = passed_fences_();
   std::vector<v1::Fence> fences;
-  RETURN_IF_ERROR(ScanRows<v1::Fence>(*view, schema::kFencePrefix, schema::FenceKey(settled_ + 1),
-                                      [&](std::string_view, const v1::Fence& fence) {
-                                        awaits_fence_ = fence.sequence() > passed;
-                                        if (awaits_fence_) return false;
-                                        fences.push_back(fence);
-                                        return true;
-                                      }));
+  const auto visit = [&](std::string_view, const v1::Fence& fence) {
+    awaits_fence_ = fence.sequence() > passed;
+    if (awaits_fence_) return false;
+    fences.push_back(fence);
+    return true;
+  };
+  RETURN_IF_ERROR(
+      ScanRows<v1::Fence>(*view, schema::kFencePrefix, schema::FenceKey(settled_ + 1), visit));
   bool all_settled = true;
   for (const v1::Fence& fence : fences) {
-    ASSIGN_OR_RETURN(const bool holds, HoldsLocks(*view, SessionId(fence.session())));
+    ASSIGN_OR_RETURN(const bool holds,
+                     HasRows(*view, schema::LockOwnerPrefix(SessionId(fence.session()))));
     if (holds) Release(SessionId(fence.session()));
     all_settled = all_settled && !holds;
     if (all_settled) settled_ = fence.sequence();

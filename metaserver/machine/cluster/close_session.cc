@@ -15,12 +15,7 @@ namespace cairn {
 namespace {
 
 Status ReleaseOrphans(SessionId session, MetadataTransaction& txn) {
-  std::vector<InodeId> orphans;
-  RETURN_IF_ERROR(txn.Scan(schema::kOrphanPrefix, schema::kOrphanPrefix,
-                           [&](std::string_view key, std::string_view) {
-                             orphans.emplace_back(schema::KeyNumber(key.substr(1)));
-                             return true;
-                           }));
+  ASSIGN_OR_RETURN(const auto orphans, LoadKeys(txn, schema::kOrphanPrefix, schema::KeyInode));
   for (InodeId orphan : orphans) RETURN_IF_ERROR(ReleaseHolder(orphan, session, txn));
   return OkStatus();
 }
@@ -28,14 +23,12 @@ Status ReleaseOrphans(SessionId session, MetadataTransaction& txn) {
 // The files it was writing.
 Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransaction& txn) {
   std::vector<InodeId> written;
-  RETURN_IF_ERROR(ScanRows<v1::ExtendRecord>(
-      txn, schema::kExtendPrefix, schema::kExtendPrefix,
-      [&](std::string_view key, const v1::ExtendRecord& record) {
+  RETURN_IF_ERROR(VisitRows<v1::ExtendRecord>(
+      txn, schema::kExtendPrefix, [&](std::string_view key, const v1::ExtendRecord& record) {
         const auto& sessions = record.sessions();
         if (std::find(sessions.begin(), sessions.end(), session.value) != sessions.end()) {
           written.emplace_back(schema::KeyNumber(key.substr(1)));
         }
-        return true;
       }));
   return written;
 }
@@ -44,7 +37,7 @@ Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransact
 // A file that cannot be cut yet is cut by whoever makes it longer.
 Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn) {
   for (const InodeId id : written) {
-    ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+    ASSIGN_OR_RETURN(auto inode, FindInodeRow(txn, id));
     if (!inode) {  // a session must end whatever is left behind
       txn.Erase(schema::ExtendKey(id));
       continue;
@@ -59,29 +52,15 @@ Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn
   return OkStatus();
 }
 
-Status EraseReplies(SessionId session, MetadataTransaction& txn) {
-  std::vector<std::string> keys;
-  const std::string prefix = schema::ReplyPrefix(session);
-  RETURN_IF_ERROR(txn.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
-    keys.emplace_back(key);
-    return true;
-  }));
-  for (std::string& key : keys) txn.Erase(std::move(key));
-  return OkStatus();
-}
-
 v1::EventRecord ShutOutEvent(const v1::SessionRecord& session, const MetadataTransaction& txn) {
-  v1::EventRecord event;
-  event.set_severity("warning");
-  event.set_code("SESSION_SHUT_OUT");
-  event.set_subject(session.host() + ":" + session.mount_point());
-  event.set_text(fmt::format(
-      fmt::runtime(EventWording(txn,
-                                "session {}: what it held passes on, what it did not flush is lost",
+  const std::string text =
+      fmt::format(fmt::runtime(EventWording(
+                      txn, "session {}: what it held passes on, what it did not flush is lost",
                                 "session {} was evicted: its locks and leases are released, and "
                                 "its unflushed writes are lost")),
-      session.id()));
-  return event;
+                  session.id());
+  return MakeEvent("warning", "SESSION_SHUT_OUT", session.host() + ":" + session.mount_point(),
+                   text);
 }
 
 // In the same command as all that the session held: nothing of it can pass on before the fence is
@@ -110,8 +89,8 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   txn.Erase(schema::ClientKey(session->client_id()));
   ASSIGN_OR_RETURN(const std::vector<InodeId> written, WrittenBy(id, txn));
   if (command.close_session().fence()) ShutOut(*session, written, command.time(), txn);
-  RETURN_IF_ERROR(EraseReplies(id, txn));
-  RETURN_IF_ERROR(EraseDelegation(id, txn));
+  RETURN_IF_ERROR(txn.EraseAll(schema::ReplyPrefix(id)));
+  RETURN_IF_ERROR(txn.EraseAll(schema::DelegationPrefix(id)));
   RETURN_IF_ERROR(EraseAllowances(id, txn));
   RETURN_IF_ERROR(CutItsFiles(written, txn));
   RETURN_IF_ERROR(ReleaseOrphans(id, txn));

@@ -1,6 +1,4 @@
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "common/cluster_version.h"
 #include "metaserver/machine/cluster/operations.h"
@@ -78,17 +76,6 @@ Status ApplyQueuedChange(SessionId session, const v1::QueuedChange& change, v1::
 
 }  // namespace
 
-Status EraseDelegation(SessionId session, MetadataTransaction& txn) {
-  std::vector<std::string> keys;
-  const std::string prefix = schema::DelegationPrefix(session);
-  RETURN_IF_ERROR(txn.Scan(prefix, prefix, [&](std::string_view key, std::string_view) {
-    keys.emplace_back(key);
-    return true;
-  }));
-  for (std::string& key : keys) txn.Erase(std::move(key));
-  return OkStatus();
-}
-
 Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransaction& txn) {
   const v1::CommitChangesRequest& request = command.commit_changes();
   const SessionId session(request.id().session());
@@ -104,7 +91,7 @@ Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransactio
                 request.changes_size(), request.changes(i).inode(), status);
   }
   if (request.release()) {
-    RETURN_IF_ERROR(EraseDelegation(session, txn));
+    RETURN_IF_ERROR(txn.EraseAll(schema::DelegationPrefix(session)));
   } else if (request.has_acquire()) {
     txn.PutBytes(schema::DelegationKey(session, InodeId(request.acquire().directory())), "");
     for (const uint64_t directory : command.also_delegated()) {

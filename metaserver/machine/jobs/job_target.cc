@@ -13,10 +13,8 @@
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "namespace/names.h"
-#include "namespace/operations/new_entry.h"
 #include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
-#include "namespace/times.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -60,11 +58,8 @@ Status MoveEntriesAside(const v1::InodeRecord& directory, const v1::Time& now,
 
 // A file that can be seen must have no hidden name, unless the steps are recalled.
 Result<bool> MayAppearInParts(const v1::TreeJobRecord& job, const ReadView& view) {
-  bool may = !job.order().replaces();
-  const std::string prefix = schema::LinkedCopyPrefix(job.id());
-  RETURN_IF_ERROR(
-      view.Scan(prefix, prefix, [&](std::string_view, std::string_view) { return may = false; }));
-  return may;
+  ASSIGN_OR_RETURN(const bool has_links, HasRows(view, schema::LinkedCopyPrefix(job.id())));
+  return !job.order().replaces() && !has_links;
 }
 
 Status ShowEntries(const v1::Time& now, v1::TreeJobRecord& job, MetadataTransaction& txn) {
@@ -96,7 +91,7 @@ Status ShowEntries(const v1::Time& now, v1::TreeJobRecord& job, MetadataTransact
 Result<v1::InodeRecord> CheckJobTarget(const v1::TreeJobOrder& order,
                                        const MetadataTransaction& txn) {
   const InodeId id(order.directory());
-  ASSIGN_OR_RETURN(auto directory, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+  ASSIGN_OR_RETURN(auto directory, FindInodeRow(txn, id));
   if (!directory || !IsDirectory(*directory)) {
     return Fail(ErrorCode::kNotFound, "the parent directory of the target was removed");
   }

@@ -45,18 +45,16 @@ Result<InodeToRestore> LoadInodeToRestore(const ReadView& view, const v1::TrashE
   }
   InodeToRestore found{FindTrashedInode(view, inode).value_or(v1::TrashedInode())};
   if (found.kept.has_inode()) return found;
-  ASSIGN_OR_RETURN(auto live, LoadRow<v1::InodeRecord>(view, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto live, FindInodeRow(view, inode));
   if (!live || live->is_released()) {
     return Fail(ErrorCode::kCorruption, "inode {} is missing from the trash", inode);
   }
   found.is_live = true;
   *found.kept.mutable_inode() = *std::move(live);
   if (found.kept.inode().attributes().xattrs() == 0) return found;
-  const std::string prefix = schema::XattrPrefix(inode);
-  RETURN_IF_ERROR(ScanRows<v1::XattrRecord>(view, prefix, prefix, [&](auto, v1::XattrRecord row) {
-    *found.kept.add_xattrs() = std::move(row);
-    return true;
-  }));
+  RETURN_IF_ERROR(VisitRows<v1::XattrRecord>(
+      view, schema::XattrPrefix(inode),
+      [&](auto, v1::XattrRecord row) { *found.kept.add_xattrs() = std::move(row); }));
   return found;
 }
 

@@ -9,7 +9,6 @@
 #include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
-#include "permissions/access.h"
 
 namespace cairn {
 namespace {
@@ -73,14 +72,13 @@ std::string NameWithinExports(const ReadView& view, QuotaId quota) {
   std::set<InodeId> exported;
   const auto add = [&](std::string_view, const v1::Export& rule) {
     exported.emplace(rule.inode());
-    return true;
   };
   const auto is_below_quota = [&](InodeId top) {
     const auto above = FindQuotasAbove(view, top);
     return top.value != quota.id() &&
            (!above || std::ranges::count(*above, quota, &QuotaAbove::quota) > 0);
   };
-  if (!ScanRows<v1::Export>(view, schema::kExportPrefix, schema::kExportPrefix, add).ok() ||
+  if (!VisitRows<v1::Export>(view, schema::kExportPrefix, add).ok() ||
       std::ranges::any_of(exported, is_below_quota)) {
     return "a parent directory";
   }

@@ -1,7 +1,6 @@
 #include "metaserver/machine/rows/tree_job_rows.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "metaserver/machine/rows/snapshot_rows.h"
@@ -21,13 +20,7 @@ Result<v1::TreeJobRecord> LoadTreeJob(const ReadView& view, uint64_t id) {
 }
 
 Result<std::vector<v1::TreeJobRecord>> FindTreeJobs(const ReadView& view) {
-  std::vector<v1::TreeJobRecord> jobs;
-  const auto add = [&](std::string_view, v1::TreeJobRecord job) {
-    jobs.push_back(std::move(job));
-    return true;
-  };
-  RETURN_IF_ERROR(ScanRows<v1::TreeJobRecord>(view, schema::kTreeJobSlotPrefix,
-                                              schema::kTreeJobSlotPrefix, add));
+  ASSIGN_OR_RETURN(auto jobs, LoadRows<v1::TreeJobRecord>(view, schema::kTreeJobSlotPrefix));
   std::ranges::sort(jobs, {}, &v1::TreeJobRecord::id);
   return jobs;
 }

@@ -5,7 +5,6 @@
 #include <map>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "namespace/rows/ancestor_walk.h"
@@ -29,7 +28,7 @@ InodeId OwnerInKey(std::string_view key) {
   const bool has_owner = key.size() >= kOwnerEnd && (key.starts_with(schema::kInodePrefix) ||
                                                      key.starts_with(schema::kDentryPrefix) ||
                                                      key.starts_with(schema::kXattrPrefix));
-  return has_owner ? InodeId(schema::KeyNumber(key.substr(1))) : InodeId();
+  return has_owner ? schema::KeyInode(key) : InodeId();
 }
 
 std::string WithOwner(std::string_view key, InodeId owner) {
@@ -61,11 +60,12 @@ uint64_t BornOf(const v1::SavedRow& row) {
 Result<std::optional<v1::SavedRow>> FindSavedRow(const ReadView& live, std::string_view key,
                                                  uint64_t era) {
   std::optional<v1::SavedRow> found;
-  RETURN_IF_ERROR(ScanRows<v1::SavedRow>(live, SavedRowPrefix(key), SavedRowKey(key, era + 1),
-                                         [&](std::string_view, v1::SavedRow row) {
-                                           if (BornOf(row) <= era) found = std::move(row);
-                                           return false;
-                                         }));
+  const auto visit = [&](std::string_view, v1::SavedRow row) {
+    if (BornOf(row) <= era) found = std::move(row);
+    return false;
+  };
+  RETURN_IF_ERROR(
+      ScanRows<v1::SavedRow>(live, SavedRowPrefix(key), SavedRowKey(key, era + 1), visit));
   return found;
 }
 
@@ -119,11 +119,9 @@ Result<SortedRows> FindPastXattrs(const ReadView& live, const v1::SnapshotRow& s
     rows[schema::XattrKey(inode, xattr.name())] = xattr.SerializeAsString();
   }
   if (!past->is_live || past->row.inode().attributes().xattrs() == 0) return rows;
-  const std::string prefix = schema::XattrPrefix(LiveInodeOf(inode));
-  RETURN_IF_ERROR(live.Scan(prefix, prefix, [&](std::string_view key, std::string_view value) {
-    rows[WithOwner(key, inode)] = value;
-    return true;
-  }));
+  RETURN_IF_ERROR(VisitRawRows(
+      live, schema::XattrPrefix(LiveInodeOf(inode)),
+      [&](std::string_view key, std::string_view value) { rows[WithOwner(key, inode)] = value; }));
   return rows;
 }
 
@@ -208,7 +206,7 @@ Status ScanPastEntries(const ReadView& live, const v1::SnapshotRow& snapshot,
 
 Result<std::optional<v1::InodeRecord>> FindDirectoryWithSnapshots(const ReadView& live,
                                                                   InodeId inode) {
-  ASSIGN_OR_RETURN(auto directory, LoadRow<v1::InodeRecord>(live, schema::InodeKey(inode)));
+  ASSIGN_OR_RETURN(auto directory, FindInodeRow(live, inode));
   if (directory && directory->attributes().snapshots() == 0) return std::nullopt;
   return directory;
 }

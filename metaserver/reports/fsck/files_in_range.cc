@@ -21,7 +21,7 @@ Status ScanNumberedRows(const ReadView& view, const std::string& first_key, Chun
   Status status;
   const auto visit = [&](std::string_view key, const Row& row) {
     // Whether there is such a number is for the key to say, whatever is in the row.
-    const InodeId number(schema::KeyNumber(key.substr(1)));
+    const InodeId number = schema::KeyInode(key);
     if (number > range.upto.inode) return false;
     if (rows++ >= limits.rows || runs >= limits.runs) {
       range.upto = {last, UINT32_MAX};
@@ -74,7 +74,7 @@ Result<std::map<InodeId, FileChunks>> LoadFiles(const ReadView& view,
     ASSIGN_OR_RETURN(const auto layer, FindLayer(view, number));
     std::optional<v1::InodeRecord> inode;
     if (!layer && !IsInSnapshot(number)) {
-      ASSIGN_OR_RETURN(inode, LoadRow<v1::InodeRecord>(view, schema::InodeKey(number)));
+      ASSIGN_OR_RETURN(inode, FindInodeRow(view, number));
     }
     ASSIGN_OR_RETURN(
         std::optional<FileChunks> file,
