@@ -223,7 +223,10 @@ class Mount final : public MountedFileSystem {
   }
   Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode,
                                int flags) override {
-    return Added(who, file_operations_.CreateUnnamed(who, directory, mode, flags));
+    Result<Opened> opened = Added(who, file_operations_.CreateUnnamed(who, directory, mode, flags));
+    // Without a place, its loss would count for every directory.
+    if (opened) NoteName(directory, "<a temporary file>", opened->entry.attributes);
+    return opened;
   }
   Result<Opened> Open(const Identity& who, InodeId inode, int flags) override;
   Result<std::vector<Payload>> Read(const OpenFilePtr& file, uint64_t offset,

@@ -45,7 +45,10 @@ Result<LostFiles> SelectiveSync::SyncWritten(const WrittenFiles& files, Duration
   LostFiles lost = losses.ListOf(files);
   for (const InodeId file : files.moved) {
     const Entry entry = files_.GetAttributes(file).value_or(Entry());
-    if (lost.count > 0 || !entry.is_incomplete || entry.attributes.st_nlink == 0) continue;
+    if (lost.count > 0 || entry.attributes.st_nlink == 0) continue;
+    ASSIGN_OR_RETURN(const LostFiles marked,
+                     incomplete_.FindAtOrBelow({::geteuid(), ::getegid(), {}}, file));
+    if (marked.count == 0) continue;
     lost = {1,
             Status::Error(ErrorCode::kIoError, "the job moved or linked an incomplete file. {}",
                           kIncompleteAdvice),

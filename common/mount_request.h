@@ -37,6 +37,8 @@ struct SyncAnswer {
 
 // This attribute syncs only the file, or the files below the directory.
 inline constexpr char kSyncBelowAttribute[] = "system.cairn.sync_below";
+// Tells the mount that the calling job has cloned this tree, and so depends on its bytes.
+inline constexpr char kClonedAttribute[] = "system.cairn.cloned";
 
 // This attribute exists, with an empty value, on a file that has lost writes (decision 0062). It is
 // not listed. Removing it accepts the file as it is.

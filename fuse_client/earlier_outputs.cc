@@ -55,7 +55,7 @@ void EarlierOutputs::OnLookedUp(const Entry& entry) {
 
 void EarlierOutputs::OnListed(InodeId file) {
   const absl::MutexLock lock(&mu_);
-  if (repeats_work_ && own_.job == last_.job && file != kRootInode && outputs_.contains(file))
+  if (repeats_work_ && own_.job == last_.job && outputs_.contains(file))
     outputs_[file] = std::max(outputs_[file], Use::kReliedOn);
 }
 
@@ -66,12 +66,6 @@ bool EarlierOutputs::IsQueued() const {
 void EarlierOutputs::OnOpenedIncomplete(InodeId file) {
   const absl::MutexLock lock(&mu_);
   outputs_[file] = std::max(outputs_[file], Use::kRead);
-}
-
-void EarlierOutputs::OnLostBytesRead() {
-  const bool is_queued = IsQueued();
-  const absl::MutexLock lock(&mu_);
-  has_read_lost_bytes_ = is_queued;
 }
 
 void EarlierOutputs::OnModified(InodeId file) {
@@ -107,8 +101,7 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
     const Result<Entry> entry = files_.GetAttributes(inode);
     if (!entry && MayRetryUnchanged(entry.error().code())) return Fail(entry.error());
     const bool is_gone = !entry || entry->attributes.st_nlink == 0;
-    if (inode == kRootInode ? use == Use::kReliedOn : is_gone && use == Use::kRead)
-      is_derived = true;
+    if (is_gone && use == Use::kRead) is_derived = true;
     if (is_gone || !entry->is_incomplete) {
       const absl::MutexLock lock(&mu_);
       outputs_.erase(inode);
@@ -120,7 +113,6 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
     }
   }
   if (is_derived) {
-    OnLostBytesRead();
     return LostFiles{
         1,
         {ErrorCode::kIoError,
@@ -144,13 +136,12 @@ std::string EarlierOutputs::Describe(const std::vector<InodeId>& unconfirmed) co
   const absl::MutexLock lock(&mu_);
   std::set<InodeId> inodes(unconfirmed.begin(), unconfirmed.end());
   for (const auto& [inode, use] : outputs_) inodes.insert(inode);
-  if (has_read_lost_bytes_) inodes.insert(kRootInode);
   if (inodes.empty()) return "";
   if (includes_any_ || inodes.size() > kMaxOutputsInHistory) inodes.emplace();
   while (inodes.size() > kMaxOutputsInHistory) inodes.erase(std::prev(inodes.end()));
-  const bool is_own =
-      !unconfirmed.empty() || has_read_lost_bytes_ ||
-      std::ranges::any_of(outputs_, [](const auto& output) { return output.second == Use::kRead; });
+  const bool is_own = !unconfirmed.empty() || std::ranges::any_of(outputs_, [](const auto& output) {
+    return output.second == Use::kRead;
+  });
   Attempt attempt = is_own ? own_ : last_;
   if (!is_own && forgets_count_) attempt.files_written = 0;
   std::string text = fmt::format("{} {}", attempt.job, attempt.files_written);

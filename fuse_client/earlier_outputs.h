@@ -23,8 +23,7 @@ struct JobDescription {
 };
 
 // A history has the job's id, the number of files that it wrote, and the inodes that it could not
-// confirm. Inode 0 stands for any file of the user, and the root for outputs that were computed
-// from lost bytes. Thread-safe.
+// confirm. Inode 0 stands for any file of the user. Thread-safe.
 class EarlierOutputs {
  public:
   EarlierOutputs(MountedFileSystem& files, uint32_t uid, const JobDescription& job);
@@ -38,8 +37,6 @@ class EarlierOutputs {
   // A log or a database stays marked, but the job that goes on writing it has not skipped it.
   void OnModified(InodeId file);
 
-  // Its outputs may be wrong, although they have no marks. A job of a queue must then be redone.
-  void OnLostBytesRead();
   // To be called when the job has ended. Returns the files that it relies on.
   std::vector<InodeId> Finish(uint64_t files_written);
   // Returns those of them that are incomplete. REQUIRES: they are synced.
@@ -66,7 +63,6 @@ class EarlierOutputs {
   mutable absl::Mutex mu_;  // Not held while the file system is called.
   Attempt own_ ABSL_GUARDED_BY(mu_);
   bool forgets_count_ ABSL_GUARDED_BY(mu_) = false;
-  bool has_read_lost_bytes_ ABSL_GUARDED_BY(mu_) = false;
   std::map<InodeId, Use> outputs_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -24,7 +24,7 @@ MountContext& ContextOfFile(fuse_req_t request) {
 void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_info* file) {
   const bool is_writable = (file->flags & O_ACCMODE) != O_RDONLY;
   file->fh = HandlesOf(request).Add(std::make_shared<Handle>(
-      Handle{std::move(opened.file), is_writable, ScopesOf(request).Now()}));
+      Handle{std::move(opened.file), is_writable, ScopesOf(request).Now(opened.entry)}));
   file->keep_cache = opened.entry.keep_cache ? 1 : 0;
   const fuse_ino_t inode = opened.entry.attributes.st_ino;
   if (is_writable) NoteWritten(request, inode, /*changes_bytes=*/false);

@@ -155,6 +155,13 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
 }  // namespace
 
 void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, std::string_view name) {
+  if (name == kClonedAttribute) {
+    ScopesOf(request).OnCloned(CallingActor(), [&] {
+      return FileSystemOf(request).SyncAtOrBelow(CallerOf(request), inode, kLongestWriteBack);
+    });
+    fuse_reply_err(request, ENODATA);
+    return;
+  }
   if (size < sizeof(SyncAnswer)) {
     size == 0 ? fuse_reply_xattr(request, sizeof(SyncAnswer)) : fuse_reply_err(request, ERANGE);
     return;

@@ -97,6 +97,8 @@ void MakeSymlink(fuse_req_t request, const char* target, fuse_ino_t parent, cons
 }
 
 void Link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const char* new_name) {
+  ScopesOf(request).OnMoved(CallingActor(),
+                            [&] { return FileSystemOf(request).GetAttributes(InodeOf(inode)); });
   const Result<Entry> linked =
       FileSystemOf(request).Link(CallerOf(request), InodeOf(inode), InodeOf(new_parent), new_name);
   NoteWritten(request, inode, /*changes_bytes=*/false);

@@ -223,6 +223,7 @@ WrittenFiles WriteScopes::Scope::Collect() const {
   WrittenFiles written = start;
   written.inodes.assign(trees.begin(), trees.end());
   written.moved.assign(moved_files.begin(), moved_files.end());
+  written.moved.insert(written.moved.end(), trees.begin(), trees.end());
   written.has_trees = !written.inodes.empty();
   for (const auto& [inode, output] : files) written.inodes.push_back(inode);
   std::ranges::sort(written.inodes);
@@ -248,7 +249,6 @@ std::optional<WriteScopes::Outcome> WriteScopes::Sync(uint64_t handle, Duration 
   std::ranges::sort(written->inodes);
 
   Result<LostFiles> lost = files_.SyncWritten(*written, timeout);
-  if (of_read.count > 0) earlier->OnLostBytesRead();
   const bool is_confirmed = lost && lost->count == 0;
   if (is_confirmed) lost = of_read.count > 0 ? of_read : earlier->FindSkipped();
   std::vector<InodeId> suspects =

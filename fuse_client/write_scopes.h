@@ -31,6 +31,7 @@ class WriteScopes {
   struct Moment {
     uint64_t writes = 0;
     uint64_t checked_power_losses = 0;
+    bool is_incomplete = false;
   };
   struct Outcome {
     Result<LostFiles> lost;
@@ -63,7 +64,11 @@ class WriteScopes {
   // loss the close waits for the marks, because the job may remove the file next.
   void OnOpenedInput(Actor reader, const MountedFileSystem::Opened& opened);
   void OnClosedInput(Actor reader, InodeId file, Moment opened);
-  Moment Now() { return {writes_, files_.CountCheckedPowerLosses()}; }
+  Moment Now(const Entry& file) {
+    return {writes_, files_.CountCheckedPowerLosses(), file.is_incomplete};
+  }
+  // The leader has copied a tree for the caller. `check` is called only for a job's process.
+  void OnCloned(Actor caller, absl::FunctionRef<Result<LostFiles>()> check);
   // Mapped pages name no process, so they count for all that may have the mapping.
   void OnOpenedMappable(uint64_t handle, Actor opener, InodeId file);
   void OnPageWritten(InodeId file);
@@ -114,9 +119,9 @@ class WriteScopes {
   void ForgetSettled(uint64_t handle);
   std::vector<uint64_t> FindScopesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
   std::vector<std::shared_ptr<EarlierOutputs>> FindRetriesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
+  void OnLossRead(uint64_t handle, const Result<LostFiles>& lost) ABSL_LOCKS_EXCLUDED(mu_);
   void OnIncompleteInput(Actor reader, InodeId file, Moment opened);
-  // Returns the new files that may have been computed from lost bytes, if nothing else would keep a
-  // later run from relying on them.
+  // Returns the new files that may have been computed from lost bytes.
   std::vector<InodeId> FindDerived(uint64_t handle) ABSL_LOCKS_EXCLUDED(mu_);
 
   MountedFileSystem& files_;

@@ -51,27 +51,36 @@ void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::Fi
   }
   if (last_earlier_losses.empty()) return;
   for (const uint64_t handle : FindScopesOf(reader)) {
-    if (!last_earlier_losses.contains(handle)) continue;
-    const Result<LostFiles> lost =
-        files_.CheckReadBack(range, is_copy, last_earlier_losses[handle]);
-    if (lost ? lost->count == 0 : lost.error().code() == ErrorCode::kCancelled) continue;
-    const absl::MutexLock lock(&mu_);
-    const auto scope = scopes_.find(handle);
-    if (scope == scopes_.end()) continue;
-    scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
-    scope->second.last_good_write = std::min<uint64_t>(scope->second.last_good_write, writes_);
+    if (last_earlier_losses.contains(handle))
+      OnLossRead(handle, files_.CheckReadBack(range, is_copy, last_earlier_losses[handle]));
   }
+}
+
+void WriteScopes::OnCloned(Actor caller, absl::FunctionRef<Result<LostFiles>()> check) {
+  if (!has_scopes_) return;
+  for (const uint64_t handle : FindScopesOf(caller)) OnLossRead(handle, check());
+}
+
+void WriteScopes::OnLossRead(uint64_t handle, const Result<LostFiles>& lost) {
+  if (lost ? lost->count == 0 : lost.error().code() == ErrorCode::kCancelled) return;
+  const absl::MutexLock lock(&mu_);
+  const auto scope = scopes_.find(handle);
+  if (scope == scopes_.end()) return;
+  scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
+  scope->second.last_good_write = std::min<uint64_t>(scope->second.last_good_write, writes_);
 }
 
 void WriteScopes::OnOpenedInput(Actor reader, const MountedFileSystem::Opened& opened) {
   if (!has_scopes_) return;
   const InodeId file(opened.entry.attributes.st_ino);
   OnRead(reader, file, {opened.file, 0, 0});
-  if (opened.entry.is_incomplete) OnIncompleteInput(reader, file, Now());
+  if (opened.entry.is_incomplete) OnIncompleteInput(reader, file, Now(opened.entry));
 }
 
+// The job may have inherited the descriptor.
 void WriteScopes::OnClosedInput(Actor reader, InodeId file, Moment opened) {
-  if (!has_scopes_ || !files_.HasLostPowerSince(opened.checked_power_losses)) return;
+  if (!has_scopes_) return;
+  if (!opened.is_incomplete && !files_.HasLostPowerSince(opened.checked_power_losses)) return;
   if (FindScopesOf(reader).empty()) return;
   // Without an answer, the end of the job decides.
   const Status checked = files_.AwaitPowerLossChecks();
@@ -96,8 +105,7 @@ void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened) {
   }
 }
 
-// An input that remains is in the history itself, so a backup's files get no marks. One that was
-// replaced may have been repaired, as by `rsync --checksum`.
+// An input that was replaced may have been repaired, as by `rsync --checksum`.
 std::vector<InodeId> WriteScopes::FindDerived(uint64_t handle) {
   absl::ReleasableMutexLock copying(&mu_);
   const auto scope = scopes_.find(handle);
@@ -112,11 +120,8 @@ std::vector<InodeId> WriteScopes::FindDerived(uint64_t handle) {
   copying.Release();
   std::set<std::string> paths;
   for (const InodeId file : later) paths.insert(files_.DescribePath(file));
-  const auto is_consumed = [&](const auto& input) {
-    return files_.GetAttributes(input.first).value_or(Entry()).attributes.st_nlink == 0 &&
-           !paths.contains(input.second);
-  };
-  return std::ranges::any_of(inputs, is_consumed) ? later : std::vector<InodeId>();
+  const auto is_replaced = [&](const auto& input) { return paths.contains(input.second); };
+  return std::ranges::all_of(inputs, is_replaced) ? std::vector<InodeId>() : later;
 }
 
 }  // namespace cairn::fuse

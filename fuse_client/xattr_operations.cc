@@ -33,9 +33,9 @@ Identity ReaderOf(fuse_req_t request, std::string_view name) {
 }
 
 void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t size) {
-  if (const std::string_view asked = name; asked == kSyncAttribute ||
-                                           asked == kSyncBelowAttribute ||
-                                           asked == kSyncBeforeUnmountAttribute) {
+  if (const std::string_view asked = name;
+      asked == kSyncAttribute || asked == kSyncBelowAttribute || asked == kClonedAttribute ||
+      asked == kSyncBeforeUnmountAttribute) {
     const ScopedWait waiting(WaitCause::kChunkserver);
     return AnswerSyncRequest(request, InodeOf(inode), size, asked);
   }

@@ -112,8 +112,9 @@ class CommandWatch {
   // Their output is a part of the command's, so cutting it short is a failure.
   EndCause AwaitFilters() {
     std::this_thread::sleep_for(kFiltersStartWithin);
+    const int result = command_.tail == nullptr ? -1 : command_.tail->result_pipe();
     // A background `git gc`, say, must remove its lock files.
-    if (ReapChildren() && !KillChildrenExceptFilters(SIGTERM))
+    if (ReapChildren() && !KillChildrenExceptFilters(SIGTERM, result))
       ::dprintf(STDERR_FILENO,
                 "cairn: terminating background processes that the command did not wait for\n");
     for (const Deadline end = Deadline::After(std::chrono::seconds(1));
@@ -121,7 +122,7 @@ class CommandWatch {
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }
     for (const Deadline end = Deadline::After(kCleanUpTime);
-         ReapChildren() && KillChildrenExceptFilters(SIGKILL);) {
+         ReapChildren() && KillChildrenExceptFilters(SIGKILL, result);) {
       if (end.Passed()) return EndCause::kTimedOut;
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }

@@ -24,6 +24,11 @@ class OutputTail {
   void CloseReaders();
   void Redirect() const;
 
+  // Returns the end of the pipe to which the command writes its result, or -1.
+  int result_pipe() const {
+    return streams_.back().result >= 0 ? streams_.back().writer.get() : -1;
+  }
+
   void Start();
   // Passes on what the pipes still have. Fails if some output could not be written.
   Status Finish();

@@ -17,8 +17,9 @@ bool ReapChildren();
 void EndAllDescendants();
 
 // Kills the children, except those that read from a pipe other than this process's own input. Such
-// a filter, as in `tee >(gzip >out)`, ends by itself. Returns whether there is one.
-bool KillChildrenExceptFilters(int signal);
+// a filter, as in `tee >(gzip >out)`, ends by itself. A child whose output is `result_pipe` counts
+// as one too. Returns whether there is one.
+bool KillChildrenExceptFilters(int signal, int result_pipe);
 
 // Whether the parent and all descendants are stopped, as after Ctrl-Z.
 bool IsFamilyStopped();

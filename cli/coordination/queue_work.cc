@@ -250,7 +250,9 @@ class QueueWorker {
     if (::statvfs(options_.results->c_str(), &space) == 0 && space.f_blocks > 0 &&
         size > space.f_blocks * space.f_frsize)
       return true;
-    if (error.code() != ErrorCode::kQuotaExceeded || size < kMinOversizedBytes) return false;
+    const bool is_full =
+        error.code() == ErrorCode::kQuotaExceeded || error.code() == ErrorCode::kNoSpace;
+    if (!is_full || size < kMinOversizedBytes) return false;
     oversized_jobs_.insert(job.inode());
     return oversized_jobs_.size() <= kMaxOversizedJobs;
   }

@@ -1,5 +1,6 @@
 // `cairn clone` (docs/operations/clones.md).
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include <memory>
 #include <string>
@@ -7,6 +8,7 @@
 #include "cli/jobs/job_wait.h"
 #include "cli/jobs/restored_journals.h"
 #include "common/hash.h"
+#include "common/mount_request.h"
 #include "common/printable.h"
 
 namespace cairn {
@@ -43,7 +45,9 @@ Result<ExitCode> RunCloneVerb(const CloneOptions& options, const Console& consol
         "database\n",
         Printable(options.source + suffix));
   }
-  return RunCloneRequest(mount, request, options.job, console);
+  Result<ExitCode> code = RunCloneRequest(mount, request, options.job, console);
+  if (code == ExitCode::kOk) ::getxattr(options.source.c_str(), kClonedAttribute, nullptr, 0);
+  return code;
 }
 
 }  // namespace

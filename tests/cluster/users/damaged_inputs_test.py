@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import tempfile
 
 from harness import main
 from mounts.accepted_writes_test import extra_mount
@@ -18,6 +19,9 @@ def consumers_wait_until_the_uploading_host_has_marked_its_files():
     scripts = ["cairn lock run lock -- sh -c 'gzip <out >packed && rm -f out'",
                "cairn lock run lock -- sh -c 'mv out claimed; gzip claimed'",
                "cairn lock run lock -- mv out done",
+               "cairn lock run lock -- ln out done",
+               "mkdir d; mv out d; cairn lock run lock -- mv d done",
+               "cairn lock run lock -- cairn clone out done",
                "cairn txn --rename out done",
                "cat out >/dev/null; cairn freeze .",
                "mv out q; cairn queue work q --results . --until-empty -- cat; test -e out",
@@ -36,7 +40,7 @@ def consumers_wait_until_the_uploading_host_has_marked_its_files():
             machine.boot()
             jobs = [stack.enter_context(started_as(c, ADA, f"cd {n}; {script}"))
                     for n, script in enumerate(scripts)]
-            script_as(c, 0, "cat 4/out >/dev/null; sleep 1")  # The uploading host is this late.
+            script_as(c, 0, "cat 7/out >/dev/null; sleep 1")  # The uploading host is this late.
         finally:
             os.kill(uploader, signal.SIGCONT)
         errors = [job.communicate(timeout=120)[1] for job in jobs]
@@ -51,16 +55,23 @@ def outputs_of_a_lost_intermediate_file_are_incomplete():
              f"{{ echo >early; {WRITE}; echo; cat; cat out >final; rm out; }}'")
     with host_beside_servers() as (c, point, cut_power):
         script_as(c, ADA, f"mkdir in; cd in; {WRITE}", point)
-        with started_as(c, ADA, build, point) as job:
+        with started_as(c, ADA, build, point) as job, \
+                tempfile.TemporaryFile(dir=point / "in", buffering=0) as unnamed:
+            unnamed.write(os.urandom(300_000))
+            os.ftruncate(unnamed.fileno(), 200_000)  # This sends the writes.
             job.stdout.readline()
             cut_power()
             assert "lost" in job.communicate(timeout=120)[1]
+            with contextlib.suppress(OSError):
+                os.fsync(unnamed.fileno())
+            script_as(c, BEN, "mkdir fresh; cairn sync fresh", point)
         for mount in (c.mount, point):
             assert "/final" in refusal_of(c, ADA, build, mount)
         backup = "cairn lock run backup -- tar cf in.tar in"
         assert "/in/out" in refusal_of(c, BEN, backup)
         listed = script_as(c, ADA, "cairn sync --list-incomplete .").stdout.split()
-        assert sorted(listed) == ["./final", "./in/out"], listed
+        assert sorted(listed) == ["./final", "./in.tar", "./in/out"], listed
+        assert "/in/out" in refusal_of(c, BEN, "cairn lock run sum -- cksum <in/out")
 
         script_as(c, BEN, SYNC_DIRECTORY, point)
         assert "Input/output" in refusal_of(c, ADA, SYNC_DIRECTORY, point)

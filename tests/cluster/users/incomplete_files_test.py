@@ -172,8 +172,9 @@ def a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones():
         cut_power()
         for job in jobs:
             assert "lost" in job.communicate(timeout=120)[1]
-        for retry in (scripts[1], "cairn lock run lock -- sh -c 'cat old | cat >new; mv new old'"):
-            assert "may be wrong" in refusal_of(c, ADA, retry)
+        assert "/out.gz" in refusal_of(c, ADA, scripts[1])
+        rewrite = "cairn lock run lock -- sh -c 'cat old | cat >new; mv new old'"
+        assert "may be wrong" in refusal_of(c, ADA, rewrite)
         script_as(c, ADA, "seq 9000 | cmp - <(head -n 9000 old)")
 
 

@@ -45,6 +45,9 @@ def a_filter_finishes_before_its_job_is_done():
         script_as(c, ADA, """cairn queue create q; cairn queue put q text
             cairn queue work q --once -- bash -c 'sleep 999 | cat & tee >(sleep 1; cat >out)'""")
         assert (c.mount / "out").read_text() == "text"
+        script_as(c, ADA, """cairn queue put q --name late x
+            cairn queue work q --once --results . -- sh -c '(sleep 2; echo text) &'""")
+        assert (c.mount / "late").read_text() == "text\n"
 
 
 def waiting_commands_stop_and_end_at_once():
