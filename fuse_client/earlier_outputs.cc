@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <sstream>
+#include <tuple>
 
 #include "common/mount_request.h"
 #include "common/retry.h"
@@ -17,7 +18,12 @@ constexpr size_t kMaxSkippedPaths = 16;
 }  // namespace
 
 EarlierOutputs::EarlierOutputs(MountedFileSystem& files, uint32_t uid, const JobDescription& job)
-    : files_(files), uid_(uid), repeats_work_(job.repeats_work), job_file_(job.id), own_{job.id} {
+    : files_(files),
+      uid_(uid),
+      repeats_work_(job.repeats_work),
+      job_file_(job.id),
+      lock_file_(job.subject == job_file_ ? InodeId() : job.subject),
+      own_{job.id} {
   if (job.history.empty()) return;
   std::istringstream numbers(job.history);
   numbers >> last_.job >> last_.files_written;
@@ -36,18 +42,28 @@ bool EarlierOutputs::Contains(InodeId file) const {
   return output != outputs_.end() && output->second != Use::kModified;
 }
 
-bool EarlierOutputs::IsOlderThanJob(const Entry& entry) const {
-  const Result<Entry> job = files_.GetAttributes(job_file_);
-  return job && entry.attributes.st_ctim.tv_sec < job->birth_time.seconds;
+bool EarlierOutputs::IsOlderThan(const Entry& entry, InodeId other) const {
+  const Result<Entry> file = files_.GetAttributes(other);
+  const timespec& changed = entry.attributes.st_ctim;
+  return file &&
+         std::tie(changed.tv_sec, changed.tv_nsec) <
+             std::tuple<int64_t, int64_t>(file->birth_time.seconds, file->birth_time.nanoseconds);
 }
 
-void EarlierOutputs::OnLookedUp(const Entry& entry) {
-  const InodeId inode(entry.attributes.st_ino);
+// A lock's last holder may have crashed, or been unable to write the lock file, and nothing shows
+// that. In a queue, another user's worker may have made the last attempt.
+bool EarlierOutputs::IsSuspect(const Entry& entry, bool may_replace) const {
   const bool is_own = entry.attributes.st_uid == uid_;
-  // Another user's worker may have made the last attempt.
-  const bool is_suspect =
-      includes_any_ && (entry.is_incomplete ? (is_own || IsQueued()) && !IsOlderThanJob(entry)
-                                            : is_own && !files_.IsSettled(inode));
+  if (!entry.is_incomplete)
+    return includes_any_ && is_own && !files_.IsSettled(InodeId(entry.attributes.st_ino));
+  if (lock_file_ != InodeId() && (is_own || may_replace) && !IsOlderThan(entry, lock_file_))
+    return true;
+  return includes_any_ && (is_own || IsQueued()) && !IsOlderThan(entry, job_file_);
+}
+
+void EarlierOutputs::OnLookedUp(const Entry& entry, bool may_replace) {
+  const InodeId inode(entry.attributes.st_ino);
+  const bool is_suspect = IsSuspect(entry, may_replace);
   const absl::MutexLock lock(&mu_);
   if (outputs_.contains(inode) || (is_suspect && outputs_.size() < kMaxOutputsFollowed))
     outputs_[inode] = std::max(outputs_[inode], Use::kReliedOn);

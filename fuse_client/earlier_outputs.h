@@ -31,7 +31,7 @@ class EarlierOutputs {
   bool empty() const;
   bool Contains(InodeId file) const;
   // These four are for calls by the job's processes.
-  void OnLookedUp(const Entry& entry);
+  void OnLookedUp(const Entry& entry, bool may_replace = false);
   void OnListed(InodeId file);
   void OnOpenedIncomplete(InodeId file);
   // A log or a database stays marked, but the job that goes on writing it has not skipped it.
@@ -52,12 +52,14 @@ class EarlierOutputs {
   enum class Use { kNone, kReliedOn, kRead, kModified };
 
   bool IsQueued() const;
-  bool IsOlderThanJob(const Entry& entry) const;
+  bool IsOlderThan(const Entry& entry, InodeId other) const;
+  bool IsSuspect(const Entry& entry, bool may_replace) const;
 
   MountedFileSystem& files_;
   const uint32_t uid_;
   const bool repeats_work_;
   const InodeId job_file_;     // Exists only for a job of a queue.
+  const InodeId lock_file_;    // 0 for other kinds of job.
   bool includes_any_ = false;  // Only the constructor sets these two.
   Attempt last_;
   mutable absl::Mutex mu_;  // Not held while the file system is called.

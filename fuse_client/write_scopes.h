@@ -51,7 +51,8 @@ class WriteScopes {
   // To be called after the write, and before its reply. An open or a link changes no bytes.
   void OnWritten(Actor writer, InodeId file, bool changes_bytes = true);
   void OnOpenedEmpty(InodeId file);
-  void OnLookedUp(Actor caller, const Entry& entry);
+  // `may_replace` matters only for an incomplete file.
+  void OnLookedUp(Actor caller, const Entry& entry, bool may_replace = false);
   void OnListed(Actor caller, InodeId file);
   // What a job moves or links is its output too. `look_up` is called only for a job's process.
   void OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_up);
@@ -118,7 +119,8 @@ class WriteScopes {
   std::string CompleteHistory(uint32_t uid, const JobDescription& job) ABSL_LOCKS_EXCLUDED(mu_);
   void ForgetSettled(uint64_t handle);
   std::vector<uint64_t> FindScopesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
-  std::vector<std::shared_ptr<EarlierOutputs>> FindRetriesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
+  std::vector<std::shared_ptr<EarlierOutputs>> FindRetriesOf(Actor actor, bool or_first = false)
+      ABSL_LOCKS_EXCLUDED(mu_);
   void OnLossRead(uint64_t handle, const Result<LostFiles>& lost) ABSL_LOCKS_EXCLUDED(mu_);
   void OnIncompleteInput(Actor reader, InodeId file, Moment opened);
   // Returns the new files that may have been computed from lost bytes.

@@ -17,21 +17,26 @@ std::vector<uint64_t> WriteScopes::FindScopesOf(Actor actor) {
   return handles;
 }
 
-std::vector<std::shared_ptr<EarlierOutputs>> WriteScopes::FindRetriesOf(Actor actor) {
-  if (!has_retries_) return {};
+std::vector<std::shared_ptr<EarlierOutputs>> WriteScopes::FindRetriesOf(Actor actor,
+                                                                        bool or_first) {
+  if (!(or_first ? has_scopes_ : has_retries_)) return {};
   const std::shared_ptr<const Lineage> lineage = lineages_.Find(actor.thread);
   std::vector<std::shared_ptr<EarlierOutputs>> retries;
   const absl::MutexLock lock(&mu_);
   for (const auto& [handle, scope] : scopes_) {
-    if (scope.Includes(*lineage, actor.uid) && !scope.earlier->empty())
+    if (scope.Includes(*lineage, actor.uid) && (or_first || !scope.earlier->empty()))
       retries.push_back(scope.earlier);
   }
   return retries;
 }
 
-void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
+void WriteScopes::OnLookedUp(Actor caller, const Entry& entry, bool may_replace) {
   if (!S_ISREG(entry.attributes.st_mode)) return;
-  for (const auto& retry : FindRetriesOf(caller)) retry->OnLookedUp(entry);
+  for (const auto& retry : FindRetriesOf(caller, entry.is_incomplete))
+    retry->OnLookedUp(entry, may_replace);
+  if (!entry.is_incomplete) return;
+  const absl::MutexLock lock(&mu_);
+  OnScopesChanged();
 }
 
 void WriteScopes::OnListed(Actor caller, InodeId file) {

@@ -1,6 +1,8 @@
 #include <algorithm>
+#include <optional>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "metaserver/operations/add_event.h"
 #include "metaserver/operations/locked_file.h"
 #include "metaserver/operations/operations.h"
@@ -37,6 +39,37 @@ Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransact
         return true;
       }));
   return written;
+}
+
+// A job holds a flock, and its retry must not take the files that it was writing for complete
+// (decision 0062). Older files are logs or databases, and queues deal with their own jobs.
+Status MarkUnfinishedOutputs(SessionId session, std::vector<InodeId> written,
+                             MetadataTransaction& txn) {
+  if (written.empty() || txn.state().cluster_version() < kSharedHostsClusterVersion)
+    return OkStatus();
+  std::optional<int64_t> locked_since;
+  const auto note = [&](std::string_view key, const v1::LockRecord& locks) {
+    for (const v1::LockEntry& lock : locks.held()) {
+      if (lock.session() != session.value) continue;
+      std::erase(written, InodeId(schema::KeyNumber(key.substr(1))));
+      if (lock.flock())
+        locked_since = std::min(locked_since.value_or(INT64_MAX), lock.since().seconds());
+    }
+    return true;
+  };
+  RETURN_IF_ERROR(ScanRows<v1::LockRecord>(txn, schema::kLockPrefix, schema::kLockPrefix, note));
+  if (!locked_since) return OkStatus();
+  for (const InodeId id : written) {
+    ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+    ASSIGN_OR_RETURN(const auto job, txn.Get(schema::JobKey(id)));
+    if (!inode || job) continue;
+    v1::Attributes& file = *inode->mutable_attributes();
+    const v1::Time& begun = file.size() == 0 ? file.change_time() : file.birth_time();
+    if (file.links() == 0 || begun.seconds() < *locked_since) continue;
+    file.set_is_incomplete(true);
+    txn.StoreInode(*inode);
+  }
+  return OkStatus();
 }
 
 // The session's row is gone, and whatever it wrote past a size and did not commit goes (rule L5).
@@ -114,6 +147,7 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   RETURN_IF_ERROR(EraseDelegation(id, txn));
   RETURN_IF_ERROR(EraseAllowances(id, txn));
   RETURN_IF_ERROR(CutItsFiles(written, txn));
+  RETURN_IF_ERROR(MarkUnfinishedOutputs(id, written, txn));
   RETURN_IF_ERROR(ReleaseOrphans(id, txn));
   RETURN_IF_ERROR(EndLocks(id, command.close_session().fence(), command, outcome, txn));
   return outcome;

@@ -116,7 +116,9 @@ void SetTimes(const v1::SetAttributesRequest& request, const v1::Time& now,
 }
 
 bool IsRewrittenSince(const v1::LossMark& loss, const v1::InodeRecord& inode) {
-  if (SmallestCutSince(inode, loss.generation()) == 0U) return true;
+  // The end of the writer's session also cuts a file to its committed size.
+  const bool may_be_abandoned = loss.has_modify_time() && inode.attributes().size() == 0;
+  if (!may_be_abandoned && SmallestCutSince(inode, loss.generation()) == 0U) return true;
   const v1::Time& time = inode.attributes().modify_time();
   return loss.has_modify_time() &&
          (IsLater(time, loss.modify_time()) || IsLater(loss.modify_time(), time));

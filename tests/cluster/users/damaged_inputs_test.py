@@ -8,9 +8,10 @@ import tempfile
 from harness import main
 from mounts.accepted_writes_test import extra_mount
 from recovery.power_cut_test import booted_machine
-from users.incomplete_files_test import host_beside_servers
-from users.job_durability_test import WRITE
-from users.shared_host import ADA, BEN, install_for_all, refusal_of, script_as, started_as
+from users.incomplete_files_test import ALL, host_beside_servers
+from users.job_durability_test import RUNNERS, WRITE, in_new_directory
+from users.shared_host import (ADA, BEN, install_for_all, refusal_of, script_as, shared_host,
+                               started_as)
 
 SYNC_DIRECTORY = """python3 -c 'import os; os.fsync(os.open(".", 0))'"""
 
@@ -81,6 +82,29 @@ def outputs_of_a_lost_intermediate_file_are_incomplete():
         script_as(c, BEN, backup)
 
 
+def no_user_skips_the_unfinished_output_of_a_crashed_host():
+    with shared_host() as c, extra_mount(c, "rw") as (point, host), contextlib.ExitStack() as stack:
+        (c.mount / "work").write_text("[ -e out ] || { exec 3>out; sync .; echo; exec cat <&9; }")
+        for name in ALL:
+            script = f"umask 0; {in_new_directory(name, RUNNERS[name])}"
+            assert stack.enter_context(started_as(c, ADA, script, point)).stdout.readline() == "\n"
+        os.kill(host, signal.SIGKILL)
+        for name in ALL:
+            retry = f"exec 9</dev/null; {RUNNERS[name]}"
+            assert "has skipped" in refusal_of(c, BEN, retry, c.mount / name), name
+            script_as(c, BEN, f"rm out; {retry}", c.mount / name)
+
+
+def a_file_that_was_handed_over_is_synced_and_gets_no_mark():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, "seq 50000 | tee a >b; sleep 1; cairn txn --no-sync --rename a c", point)
+        script_as(c, ADA, "mv b d; sleep 5")  # The writer syncs them after a second.
+        cut_power()
+        script_as(c, ADA, "cairn sync .; seq 50000 | cmp c; cmp c d", point)
+
+
 if __name__ == "__main__":
     main(consumers_wait_until_the_uploading_host_has_marked_its_files,
-         outputs_of_a_lost_intermediate_file_are_incomplete)
+         outputs_of_a_lost_intermediate_file_are_incomplete,
+         no_user_skips_the_unfinished_output_of_a_crashed_host,
+         a_file_that_was_handed_over_is_synced_and_gets_no_mark)

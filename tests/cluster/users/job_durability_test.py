@@ -64,7 +64,9 @@ def a_loss_counts_however_the_file_has_become_output():
         locked(f"{WRITE}; {pause}; cp out copy; rm out"),
         f"{WRITE}; " + locked(f"mv out done; {pause}"),
         f"mkdir d; (cd d; {WRITE}); " + locked(f"mv d done; {pause}"),
-        f"{WRITE}; mkdir d; cairn txn --no-sync --rename out d/out; {pause}; cairn freeze d",
+        # The descriptor keeps the mount from syncing the moved file by itself.
+        f"{WRITE}; exec 3<out; mkdir d; cairn txn --no-sync --rename out d/out; {pause}; "
+        "cairn freeze d",
         f"{WRITE}; mkdir d; ln out d; rm out; {pause}; cairn txn --rename d done",
         f"{WRITE}; mkdir d; ln out d; cat out >/dev/null; {pause}; sync out || cairn freeze d",
         f"mkdir d; (cd d; {WRITE}); cp -al d copy; {pause}; cairn txn --rename d done",
