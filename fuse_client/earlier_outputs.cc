@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <sstream>
+#include <tuple>
 
 #include "common/mount_request.h"
 #include "common/retry.h"
@@ -17,7 +18,12 @@ constexpr size_t kMaxSkippedPaths = 16;
 }  // namespace
 
 EarlierOutputs::EarlierOutputs(MountedFileSystem& files, uint32_t uid, const JobDescription& job)
-    : files_(files), uid_(uid), repeats_work_(job.repeats_work), job_file_(job.id), own_{job.id} {
+    : files_(files),
+      uid_(uid),
+      repeats_work_(job.repeats_work),
+      job_file_(job.id),
+      lock_file_(job.subject == job_file_ ? InodeId() : job.subject),
+      own_{job.id} {
   if (job.history.empty()) return;
   std::istringstream numbers(job.history);
   numbers >> last_.job >> last_.files_written;
@@ -36,18 +42,28 @@ bool EarlierOutputs::Contains(InodeId file) const {
   return output != outputs_.end() && output->second != Use::kModified;
 }
 
-bool EarlierOutputs::IsOlderThanJob(const Entry& entry) const {
-  const Result<Entry> job = files_.GetAttributes(job_file_);
-  return job && entry.attributes.st_ctim.tv_sec < job->birth_time.seconds;
+bool EarlierOutputs::IsOlderThan(const Entry& entry, InodeId other) const {
+  const Result<Entry> file = files_.GetAttributes(other);
+  const timespec& changed = entry.attributes.st_ctim;
+  return file &&
+         std::tie(changed.tv_sec, changed.tv_nsec) <
+             std::tuple<int64_t, int64_t>(file->birth_time.seconds, file->birth_time.nanoseconds);
 }
 
-void EarlierOutputs::OnLookedUp(const Entry& entry) {
-  const InodeId inode(entry.attributes.st_ino);
+// A lock's last holder may have crashed, or been unable to write the lock file, and nothing shows
+// that. In a queue, another user's worker may have made the last attempt.
+bool EarlierOutputs::IsSuspect(const Entry& entry, bool may_replace) const {
   const bool is_own = entry.attributes.st_uid == uid_;
-  // Another user's worker may have made the last attempt.
-  const bool is_suspect =
-      includes_any_ && (entry.is_incomplete ? (is_own || IsQueued()) && !IsOlderThanJob(entry)
-                                            : is_own && !files_.IsSettled(inode));
+  if (!entry.is_incomplete)
+    return includes_any_ && is_own && !files_.IsSettled(InodeId(entry.attributes.st_ino));
+  if (lock_file_ != InodeId() && (is_own || may_replace) && !IsOlderThan(entry, lock_file_))
+    return true;
+  return includes_any_ && (is_own || IsQueued()) && !IsOlderThan(entry, job_file_);
+}
+
+void EarlierOutputs::OnLookedUp(const Entry& entry, bool may_replace) {
+  const InodeId inode(entry.attributes.st_ino);
+  const bool is_suspect = IsSuspect(entry, may_replace);
   const absl::MutexLock lock(&mu_);
   if (outputs_.contains(inode) || (is_suspect && outputs_.size() < kMaxOutputsFollowed))
     outputs_[inode] = std::max(outputs_[inode], Use::kReliedOn);
@@ -55,7 +71,7 @@ void EarlierOutputs::OnLookedUp(const Entry& entry) {
 
 void EarlierOutputs::OnListed(InodeId file) {
   const absl::MutexLock lock(&mu_);
-  if (repeats_work_ && own_.job == last_.job && file != kRootInode && outputs_.contains(file))
+  if (repeats_work_ && own_.job == last_.job && outputs_.contains(file))
     outputs_[file] = std::max(outputs_[file], Use::kReliedOn);
 }
 
@@ -66,12 +82,6 @@ bool EarlierOutputs::IsQueued() const {
 void EarlierOutputs::OnOpenedIncomplete(InodeId file) {
   const absl::MutexLock lock(&mu_);
   outputs_[file] = std::max(outputs_[file], Use::kRead);
-}
-
-void EarlierOutputs::OnLostBytesRead() {
-  const bool is_queued = IsQueued();
-  const absl::MutexLock lock(&mu_);
-  has_read_lost_bytes_ = is_queued;
 }
 
 void EarlierOutputs::OnModified(InodeId file) {
@@ -107,8 +117,7 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
     const Result<Entry> entry = files_.GetAttributes(inode);
     if (!entry && MayRetryUnchanged(entry.error().code())) return Fail(entry.error());
     const bool is_gone = !entry || entry->attributes.st_nlink == 0;
-    if (inode == kRootInode ? use == Use::kReliedOn : is_gone && use == Use::kRead)
-      is_derived = true;
+    if (is_gone && use == Use::kRead) is_derived = true;
     if (is_gone || !entry->is_incomplete) {
       const absl::MutexLock lock(&mu_);
       outputs_.erase(inode);
@@ -120,7 +129,6 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
     }
   }
   if (is_derived) {
-    OnLostBytesRead();
     return LostFiles{
         1,
         {ErrorCode::kIoError,
@@ -144,13 +152,12 @@ std::string EarlierOutputs::Describe(const std::vector<InodeId>& unconfirmed) co
   const absl::MutexLock lock(&mu_);
   std::set<InodeId> inodes(unconfirmed.begin(), unconfirmed.end());
   for (const auto& [inode, use] : outputs_) inodes.insert(inode);
-  if (has_read_lost_bytes_) inodes.insert(kRootInode);
   if (inodes.empty()) return "";
   if (includes_any_ || inodes.size() > kMaxOutputsInHistory) inodes.emplace();
   while (inodes.size() > kMaxOutputsInHistory) inodes.erase(std::prev(inodes.end()));
-  const bool is_own =
-      !unconfirmed.empty() || has_read_lost_bytes_ ||
-      std::ranges::any_of(outputs_, [](const auto& output) { return output.second == Use::kRead; });
+  const bool is_own = !unconfirmed.empty() || std::ranges::any_of(outputs_, [](const auto& output) {
+    return output.second == Use::kRead;
+  });
   Attempt attempt = is_own ? own_ : last_;
   if (!is_own && forgets_count_) attempt.files_written = 0;
   std::string text = fmt::format("{} {}", attempt.job, attempt.files_written);

@@ -23,8 +23,7 @@ struct JobDescription {
 };
 
 // A history has the job's id, the number of files that it wrote, and the inodes that it could not
-// confirm. Inode 0 stands for any file of the user, and the root for outputs that were computed
-// from lost bytes. Thread-safe.
+// confirm. Inode 0 stands for any file of the user. Thread-safe.
 class EarlierOutputs {
  public:
   EarlierOutputs(MountedFileSystem& files, uint32_t uid, const JobDescription& job);
@@ -32,14 +31,12 @@ class EarlierOutputs {
   bool empty() const;
   bool Contains(InodeId file) const;
   // These four are for calls by the job's processes.
-  void OnLookedUp(const Entry& entry);
+  void OnLookedUp(const Entry& entry, bool may_replace = false);
   void OnListed(InodeId file);
   void OnOpenedIncomplete(InodeId file);
   // A log or a database stays marked, but the job that goes on writing it has not skipped it.
   void OnModified(InodeId file);
 
-  // Its outputs may be wrong, although they have no marks. A job of a queue must then be redone.
-  void OnLostBytesRead();
   // To be called when the job has ended. Returns the files that it relies on.
   std::vector<InodeId> Finish(uint64_t files_written);
   // Returns those of them that are incomplete. REQUIRES: they are synced.
@@ -55,18 +52,19 @@ class EarlierOutputs {
   enum class Use { kNone, kReliedOn, kRead, kModified };
 
   bool IsQueued() const;
-  bool IsOlderThanJob(const Entry& entry) const;
+  bool IsOlderThan(const Entry& entry, InodeId other) const;
+  bool IsSuspect(const Entry& entry, bool may_replace) const;
 
   MountedFileSystem& files_;
   const uint32_t uid_;
   const bool repeats_work_;
   const InodeId job_file_;     // Exists only for a job of a queue.
+  const InodeId lock_file_;    // 0 for other kinds of job.
   bool includes_any_ = false;  // Only the constructor sets these two.
   Attempt last_;
   mutable absl::Mutex mu_;  // Not held while the file system is called.
   Attempt own_ ABSL_GUARDED_BY(mu_);
   bool forgets_count_ ABSL_GUARDED_BY(mu_) = false;
-  bool has_read_lost_bytes_ ABSL_GUARDED_BY(mu_) = false;
   std::map<InodeId, Use> outputs_ ABSL_GUARDED_BY(mu_);
 };
 

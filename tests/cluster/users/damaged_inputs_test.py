@@ -3,13 +3,15 @@
 import contextlib
 import os
 import signal
+import tempfile
 
 from harness import main
 from mounts.accepted_writes_test import extra_mount
 from recovery.power_cut_test import booted_machine
-from users.incomplete_files_test import host_beside_servers
-from users.job_durability_test import WRITE
-from users.shared_host import ADA, BEN, install_for_all, refusal_of, script_as, started_as
+from users.incomplete_files_test import ALL, host_beside_servers
+from users.job_durability_test import RUNNERS, WRITE, in_new_directory
+from users.shared_host import (ADA, BEN, install_for_all, refusal_of, script_as, shared_host,
+                               started_as)
 
 SYNC_DIRECTORY = """python3 -c 'import os; os.fsync(os.open(".", 0))'"""
 
@@ -18,6 +20,9 @@ def consumers_wait_until_the_uploading_host_has_marked_its_files():
     scripts = ["cairn lock run lock -- sh -c 'gzip <out >packed && rm -f out'",
                "cairn lock run lock -- sh -c 'mv out claimed; gzip claimed'",
                "cairn lock run lock -- mv out done",
+               "cairn lock run lock -- ln out done",
+               "mkdir d; mv out d; cairn lock run lock -- mv d done",
+               "cairn lock run lock -- cairn clone out done",
                "cairn txn --rename out done",
                "cat out >/dev/null; cairn freeze .",
                "mv out q; cairn queue work q --results . --until-empty -- cat; test -e out",
@@ -36,7 +41,7 @@ def consumers_wait_until_the_uploading_host_has_marked_its_files():
             machine.boot()
             jobs = [stack.enter_context(started_as(c, ADA, f"cd {n}; {script}"))
                     for n, script in enumerate(scripts)]
-            script_as(c, 0, "cat 4/out >/dev/null; sleep 1")  # The uploading host is this late.
+            script_as(c, 0, "cat 7/out >/dev/null; sleep 1")  # The uploading host is this late.
         finally:
             os.kill(uploader, signal.SIGCONT)
         errors = [job.communicate(timeout=120)[1] for job in jobs]
@@ -51,16 +56,23 @@ def outputs_of_a_lost_intermediate_file_are_incomplete():
              f"{{ echo >early; {WRITE}; echo; cat; cat out >final; rm out; }}'")
     with host_beside_servers() as (c, point, cut_power):
         script_as(c, ADA, f"mkdir in; cd in; {WRITE}", point)
-        with started_as(c, ADA, build, point) as job:
+        with started_as(c, ADA, build, point) as job, \
+                tempfile.TemporaryFile(dir=point / "in", buffering=0) as unnamed:
+            unnamed.write(os.urandom(300_000))
+            os.ftruncate(unnamed.fileno(), 200_000)  # This sends the writes.
             job.stdout.readline()
             cut_power()
             assert "lost" in job.communicate(timeout=120)[1]
+            with contextlib.suppress(OSError):
+                os.fsync(unnamed.fileno())
+            script_as(c, BEN, "mkdir fresh; cairn sync fresh", point)
         for mount in (c.mount, point):
             assert "/final" in refusal_of(c, ADA, build, mount)
         backup = "cairn lock run backup -- tar cf in.tar in"
         assert "/in/out" in refusal_of(c, BEN, backup)
         listed = script_as(c, ADA, "cairn sync --list-incomplete .").stdout.split()
-        assert sorted(listed) == ["./final", "./in/out"], listed
+        assert sorted(listed) == ["./final", "./in.tar", "./in/out"], listed
+        assert "/in/out" in refusal_of(c, BEN, "cairn lock run sum -- cksum <in/out")
 
         script_as(c, BEN, SYNC_DIRECTORY, point)
         assert "Input/output" in refusal_of(c, ADA, SYNC_DIRECTORY, point)
@@ -70,6 +82,29 @@ def outputs_of_a_lost_intermediate_file_are_incomplete():
         script_as(c, BEN, backup)
 
 
+def no_user_skips_the_unfinished_output_of_a_crashed_host():
+    with shared_host() as c, extra_mount(c, "rw") as (point, host), contextlib.ExitStack() as stack:
+        (c.mount / "work").write_text("[ -e out ] || { exec 3>out; sync .; echo; exec cat <&9; }")
+        for name in ALL:
+            script = f"umask 0; {in_new_directory(name, RUNNERS[name])}"
+            assert stack.enter_context(started_as(c, ADA, script, point)).stdout.readline() == "\n"
+        os.kill(host, signal.SIGKILL)
+        for name in ALL:
+            retry = f"exec 9</dev/null; {RUNNERS[name]}"
+            assert "has skipped" in refusal_of(c, BEN, retry, c.mount / name), name
+            script_as(c, BEN, f"rm out; {retry}", c.mount / name)
+
+
+def a_file_that_was_handed_over_is_synced_and_gets_no_mark():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, "seq 50000 | tee a >b; sleep 1; cairn txn --no-sync --rename a c", point)
+        script_as(c, ADA, "mv b d; sleep 5")  # The writer syncs them after a second.
+        cut_power()
+        script_as(c, ADA, "cairn sync .; seq 50000 | cmp c; cmp c d", point)
+
+
 if __name__ == "__main__":
     main(consumers_wait_until_the_uploading_host_has_marked_its_files,
-         outputs_of_a_lost_intermediate_file_are_incomplete)
+         outputs_of_a_lost_intermediate_file_are_incomplete,
+         no_user_skips_the_unfinished_output_of_a_crashed_host,
+         a_file_that_was_handed_over_is_synced_and_gets_no_mark)
