@@ -1,4 +1,4 @@
-// Removes chunks of files that are gone and trims those that were cut, as metaserver/leader/reclaim/reaper
+// Removes chunks of files that are gone and trims those that were cut, as the Reaper
 // does: only while a group is quiet, and again until all its members have done it in one epoch.
 #pragma once
 

@@ -1,6 +1,6 @@
 // Takes snapshots of the files of a run, removes them, and folds their layers, in the order of
-// metaserver/machine/layers/layer_steps.h. Meanwhile it reads the snapshots, also with tokens that are too
-// old, and repeats writes and folds of eras that have passed.
+// metaserver/machine/layers/layer_steps.h. Meanwhile it reads the snapshots, also with tokens that
+// are too old, and repeats writes and folds of eras that have passed.
 #pragma once
 
 #include <functional>

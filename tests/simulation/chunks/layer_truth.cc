@@ -1,4 +1,4 @@
-// The part of FileTruth that deals with layers. It follows metaserver/layers.
+// The part of FileTruth that deals with layers. It follows machine/layers.
 #include <algorithm>
 
 #include "tests/simulation/chunks/file_truth.h"
