@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "metaserver/reports/health/health.h"
 #include "metaserver/reports/search/file_search.h"
 #include "namespace/locate.h"
 #include "namespace/rows/schema.h"
