@@ -112,9 +112,10 @@ class CommandWatch {
   // Their output is a part of the command's, so cutting it short is a failure.
   EndCause AwaitFilters() {
     std::this_thread::sleep_for(kFiltersStartWithin);
+    const int input = std::max(command_.input, STDIN_FILENO);
     const int result = command_.tail == nullptr ? -1 : command_.tail->result_pipe();
     // A background `git gc`, say, must remove its lock files.
-    if (ReapChildren() && !KillChildrenExceptFilters(SIGTERM, result))
+    if (ReapChildren() && !KillChildrenExceptFilters(SIGTERM, input, result))
       ::dprintf(STDERR_FILENO,
                 "cairn: terminating background processes that the command did not wait for\n");
     for (const Deadline end = Deadline::After(std::chrono::seconds(1));
@@ -122,7 +123,7 @@ class CommandWatch {
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }
     for (const Deadline end = Deadline::After(kCleanUpTime);
-         ReapChildren() && KillChildrenExceptFilters(SIGKILL, result);) {
+         ReapChildren() && KillChildrenExceptFilters(SIGKILL, input, result);) {
       if (end.Passed()) return EndCause::kTimedOut;
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }

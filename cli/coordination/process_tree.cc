@@ -103,22 +103,24 @@ void EndAllDescendants() {
   }
 }
 
-bool KillChildrenExceptFilters(int signal, int result_pipe) {
+bool KillChildrenExceptFilters(int signal, int input, int result_pipe) {
   const auto file_of = [](pid_t process, int descriptor) {
     std::error_code error;
-    return std::filesystem::read_symlink(fmt::format("/proc/{}/fd/{}", process, descriptor), error)
-        .string();
+    const auto target =
+        std::filesystem::read_symlink(fmt::format("/proc/{}/fd/{}", process, descriptor), error);
+    return error == std::errc::permission_denied ? "/dev/unknown" : target.string();
   };
   const std::multimap<pid_t, pid_t> children = ReadChildrenByParent();
   const auto [first, last] = children.equal_range(::getpid());
   bool has_filter = false;
   for (auto child = first; child != last; ++child) {
-    const std::string input = file_of(child->second, STDIN_FILENO);
-    const bool reads_pipe =
-        input.starts_with("pipe:") && input != file_of(::getpid(), STDIN_FILENO);
+    const std::string source = file_of(child->second, STDIN_FILENO);
+    const bool has_own_input = !source.starts_with("/dev/") && !source.starts_with("socket:") &&
+                               source != file_of(::getpid(), input);
     const bool writes_result = result_pipe >= 0 && file_of(child->second, STDOUT_FILENO) ==
                                                        file_of(::getpid(), result_pipe);
-    const bool is_filter = writes_result || (reads_pipe && ::getsid(child->second) == ::getsid(0));
+    const bool is_filter =
+        writes_result || (has_own_input && ::getsid(child->second) == ::getsid(0));
     if (!is_filter) ::kill(child->second, signal);
     has_filter |= is_filter;
   }

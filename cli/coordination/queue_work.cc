@@ -184,7 +184,10 @@ class QueueWorker {
     ASSIGN_OR_RETURN(WriteScope scope, BeginScope(job, input));
     ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals, witness_));
     is_asked_to_end_ = end.stop_signal != 0;
-    RETURN_IF_ERROR(tail.Finish());
+    if (const Status stored = tail.Finish(); !stored.ok()) {
+      if (!IsOversized(job, output, {ErrorCode::kNoSpace, ""})) return Fail(stored);
+      return JobAttempt{ExitCode::kFailed, stored.message(), is_asked_to_end_};
+    }
     JobAttempt attempt{static_cast<ExitCode>(end.exit_code), CommandEndText(command, end),
                        is_asked_to_end_ || end.start_error != 0, tail.text()};
     if (end.cause != CommandEnd::Cause::kExited) {

@@ -48,6 +48,8 @@ def a_filter_finishes_before_its_job_is_done():
         script_as(c, ADA, """cairn queue put q --name late x
             cairn queue work q --once --results . -- sh -c '(sleep 2; echo text) &'""")
         assert (c.mount / "late").read_text() == "text\n"
+        script_as(c, ADA, """cairn lock run lock -- bash -c 'echo text |
+            tee >(read line; exec <&-; sleep 2; echo $line >closed)'; cmp late closed""")
 
 
 def waiting_commands_stop_and_end_at_once():
@@ -129,6 +131,10 @@ def a_job_that_cannot_be_finished_does_not_end_its_worker():
             cairn queue put q --name large 3M; cairn queue put q --name small 1
             cairn queue work q --results r --until-empty -- sh -c 'head -c $(cat) /dev/urandom'
             test -s r/small""")
+        script_as(c, 0, """mkdir spool; cairn queue put q 3M; cairn queue put q --name next 1
+            unshare -m sh -c 'mount -t tmpfs -o size=2M none spool; TMPDIR=spool exec "$@"' sh \
+                cairn queue work q --results r --until-empty -- xargs head /dev/zero -c
+            test -s r/next""")
 
 
 def a_lock_outlasts_the_switch_of_a_link_to_its_directory():
@@ -140,7 +146,8 @@ def a_lock_outlasts_the_switch_of_a_link_to_its_directory():
 def ctrl_c_stops_the_script_and_background_programs_may_clean_up():
     with shared_host() as c:
         (c.mount / "program").write_text(PROGRAM.split('print("twice"')[0] + 'open("cleaned", "w")')
-        script_as(c, ADA, "cairn lock run lock -- bash -c 'read < <(exec python3 program <&-)'")
+        script_as(c, ADA, "cairn lock run lock -- bash -c "
+                          "'read < <(exec python3 program </dev/null)'")
         assert (c.mount / "cleaned").exists()
         keyboard, terminal = os.openpty()
         loop = "cairn lock run lock -- sh -c 'echo; exec sleep 99'; echo next"
