@@ -52,18 +52,19 @@ bool EarlierOutputs::IsOlderThan(const Entry& entry, InodeId other) const {
 
 // A lock's last holder may have crashed, or been unable to write the lock file, and nothing shows
 // that. In a queue, another user's worker may have made the last attempt.
-bool EarlierOutputs::IsSuspect(const Entry& entry, bool may_replace) const {
+bool EarlierOutputs::IsSuspect(const Entry& entry) const {
   const bool is_own = entry.attributes.st_uid == uid_;
   if (!entry.is_incomplete)
     return includes_any_ && is_own && !files_.IsSettled(InodeId(entry.attributes.st_ino));
-  if (lock_file_ != InodeId() && (is_own || may_replace) && !IsOlderThan(entry, lock_file_))
+  const bool has_overflowed = includes_any_ && last_.job != 0;
+  if (lock_file_ != InodeId() && (is_own || has_overflowed) && !IsOlderThan(entry, lock_file_))
     return true;
   return includes_any_ && (is_own || IsQueued()) && !IsOlderThan(entry, job_file_);
 }
 
-void EarlierOutputs::OnLookedUp(const Entry& entry, bool may_replace) {
+void EarlierOutputs::OnLookedUp(const Entry& entry) {
   const InodeId inode(entry.attributes.st_ino);
-  const bool is_suspect = IsSuspect(entry, may_replace);
+  const bool is_suspect = IsSuspect(entry);
   const absl::MutexLock lock(&mu_);
   if (outputs_.contains(inode) || (is_suspect && outputs_.size() < kMaxOutputsFollowed))
     outputs_[inode] = std::max(outputs_[inode], Use::kReliedOn);

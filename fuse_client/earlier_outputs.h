@@ -31,7 +31,7 @@ class EarlierOutputs {
   bool empty() const;
   bool Contains(InodeId file) const;
   // These four are for calls by the job's processes.
-  void OnLookedUp(const Entry& entry, bool may_replace = false);
+  void OnLookedUp(const Entry& entry);
   void OnListed(InodeId file);
   void OnOpenedIncomplete(InodeId file);
   // A log or a database stays marked, but the job that goes on writing it has not skipped it.
@@ -53,7 +53,7 @@ class EarlierOutputs {
 
   bool IsQueued() const;
   bool IsOlderThan(const Entry& entry, InodeId other) const;
-  bool IsSuspect(const Entry& entry, bool may_replace) const;
+  bool IsSuspect(const Entry& entry) const;
 
   MountedFileSystem& files_;
   const uint32_t uid_;

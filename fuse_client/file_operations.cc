@@ -23,9 +23,11 @@ MountContext& ContextOfFile(fuse_req_t request) {
 
 void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_info* file) {
   const bool is_writable = (file->flags & O_ACCMODE) != O_RDONLY;
-  file->fh = HandlesOf(request).Add(std::make_shared<Handle>(
-      Handle{std::move(opened.file), is_writable, ScopesOf(request).Now(opened.entry)}));
-  file->keep_cache = opened.entry.keep_cache ? 1 : 0;
+  file->fh = HandlesOf(request).Add(std::make_shared<Handle>(std::move(opened.file), is_writable,
+                                                             ScopesOf(request).Now(opened.entry)));
+  // Cached pages would hide that a job reads an incomplete file.
+  file->keep_cache =
+      opened.entry.keep_cache && (is_writable || !opened.entry.is_incomplete) ? 1 : 0;
   const fuse_ino_t inode = opened.entry.attributes.st_ino;
   if (is_writable) NoteWritten(request, inode, /*changes_bytes=*/false);
   if (is_writable && opened.entry.attributes.st_size == 0)
@@ -104,6 +106,7 @@ Status AdmitPages(fuse_req_t request, size_t size, off_t offset, const fuse_file
 }
 
 void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_file_info* file) {
+  NoteRead(request, inode, file);
   if (const Status admitted = AdmitPages(request, size, offset, file); !admitted.ok())
     return ReplyStatus(request, admitted);
   const MountedFileSystem::FileRange range{FileOf(file), static_cast<uint64_t>(offset), size};
@@ -135,7 +138,9 @@ void Flush(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   const OpenFilePtr open = FileOf(file);
   const bool is_writable = HandleOf(file)->is_writable;
   if (!is_writable)
-    ScopesOf(request).OnClosedInput(CallingActor(), InodeOf(inode), HandleOf(file)->opened);
+    ScopesOf(request).OnClosedInput(CallingActor(), InodeOf(inode), HandleOf(file)->opened,
+                                    HandleOf(file)->was_read);
+  if (is_writable) ScopesOf(request).OnClosedOutput(InodeOf(inode));
   const Status flushed = files.Flush(open);
   files.locks().ReleaseOwner(open, file->lock_owner);
   DeletionsOf(request).OnClosed(KernelLink::CallingThread(), InodeOf(inode), is_writable);

@@ -1,6 +1,4 @@
 // Callbacks that make, find and remove names.
-#include <unistd.h>
-
 #include <cstdio>
 #include <span>
 
@@ -43,13 +41,6 @@ Result<Entry> LookupInRetry(fuse_req_t request, fuse_ino_t parent, const char* n
   return Fail(pin.error());
 }
 
-// Returns whether the caller may replace other users' files there without being root.
-bool SharesDirectory(fuse_req_t request, fuse_ino_t inode) {
-  const Result<Entry> directory = FileSystemOf(request).GetAttributes(InodeOf(inode));
-  return CallingActor().uid != 0 && directory && (directory->attributes.st_mode & S_ISVTX) == 0 &&
-         CheckCallerAccess(request, inode, W_OK).ok();
-}
-
 // Under leases the kernel keeps only the names of directories, because those come again in the next
 // path.
 void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
@@ -59,9 +50,7 @@ void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
   const Result<Entry> entry = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
     return files.Lookup(who, InodeOf(parent), name);
   });
-  if (entry)
-    ScopesOf(request).OnLookedUp(CallingActor(), *entry,
-                                 entry->is_incomplete && SharesDirectory(request, parent));
+  if (entry) ScopesOf(request).OnLookedUp(CallingActor(), *entry);
   KernelNames& names = NamesOf(request);
   if (entry && entry->name_valid > Duration::zero()) {
     return ReplyEntry(request, lookup, entry,

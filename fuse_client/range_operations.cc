@@ -24,6 +24,7 @@ void Seek(fuse_req_t request, fuse_ino_t, off_t offset, int whence, fuse_file_in
 
 void CopyRange(fuse_req_t request, fuse_ino_t origin, off_t source_offset, fuse_file_info* source,
                fuse_ino_t inode, off_t offset, fuse_file_info* file, size_t length, int) {
+  NoteRead(request, origin, source);
   const MountedFileSystem::FileRange from{FileOf(source),
                                           static_cast<uint64_t>(source_offset), length};
   const Result<uint64_t> copied = FileSystemOf(request).CopyRange(

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/mount_request.h"
+
 namespace cairn::fuse {
 namespace {
 
@@ -114,7 +116,7 @@ void WriteScopes::OnWritten(Actor writer, InodeId file, bool changes_bytes) {
       if (is_first) ++scope.files_written;
       output->second.last_write = ++writes_;
       output->second.has_new_bytes |= changes_bytes;
-      if (changes_bytes && has_retries_) scope.earlier->OnModified(file);
+      if (changes_bytes && has_retries_) scope.OnModified(file);
       if (scope.files.size() < scope.prune_at) continue;
       scope.prune_at = SIZE_MAX;
       overgrown.push_back(handle);
@@ -251,8 +253,14 @@ std::optional<WriteScopes::Outcome> WriteScopes::Sync(uint64_t handle, Duration 
   Result<LostFiles> lost = files_.SyncWritten(*written, timeout);
   const bool is_confirmed = lost && lost->count == 0;
   if (is_confirmed) lost = of_read.count > 0 ? of_read : earlier->FindSkipped();
-  std::vector<InodeId> suspects =
-      lost && lost->count > 0 ? FindDerived(handle) : std::vector<InodeId>();
+  std::vector<InodeId> suspects = lost ? FindDerived(handle) : std::vector<InodeId>();
+  if (!suspects.empty() && lost->count == 0) {
+    lost = LostFiles{
+        suspects.size(),
+        Status::Error(ErrorCode::kIoError,
+                      "the job wrote files after reading an incomplete one. {}", kIncompleteAdvice),
+        {files_.DescribePath(suspects.front())}};
+  }
   if (const Status marked = suspects.empty() ? OkStatus() : files_.MarkIncomplete(suspects);
       !marked.ok())
     lost = Fail(marked);

@@ -51,8 +51,7 @@ class WriteScopes {
   // To be called after the write, and before its reply. An open or a link changes no bytes.
   void OnWritten(Actor writer, InodeId file, bool changes_bytes = true);
   void OnOpenedEmpty(InodeId file);
-  // `may_replace` matters only for an incomplete file.
-  void OnLookedUp(Actor caller, const Entry& entry, bool may_replace = false);
+  void OnLookedUp(Actor caller, const Entry& entry);
   void OnListed(Actor caller, InodeId file);
   // What a job moves or links is its output too. `look_up` is called only for a job's process.
   void OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_up);
@@ -64,7 +63,10 @@ class WriteScopes {
   // So does one that reads an incomplete file. These are for read-only descriptors. After a power
   // loss the close waits for the marks, because the job may remove the file next.
   void OnOpenedInput(Actor reader, const MountedFileSystem::Opened& opened);
-  void OnClosedInput(Actor reader, InodeId file, Moment opened);
+  void OnClosedInput(Actor reader, InodeId file, Moment opened, bool was_read);
+  void OnIncompleteInput(Actor reader, InodeId file, Moment opened, bool was_read);
+  // Marks a file that may be computed from lost bytes, before its close can announce it.
+  void OnClosedOutput(InodeId file);
   Moment Now(const Entry& file) {
     return {writes_, files_.CountCheckedPowerLosses(), file.is_incomplete};
   }
@@ -82,6 +84,7 @@ class WriteScopes {
     uint64_t last_write = 0;
     bool has_new_bytes = false;
     bool was_empty = false;  // The job has written all of it.
+    bool is_marked = false;
   };
   struct Scope {
     uint32_t process = 0;
@@ -95,6 +98,7 @@ class WriteScopes {
     LostFiles of_read{};
     std::map<InodeId, std::string> incomplete_inputs{};  // With their paths.
     uint64_t last_good_write = UINT64_MAX;               // Later ones may depend on lost bytes.
+    bool has_read_lost_bytes = false;
     JobDescription job{};
     bool is_synced = false;
     uint64_t files_written = 0;
@@ -106,6 +110,8 @@ class WriteScopes {
     bool MayHaveOrphaned(const Lineage& lineage) const;
     bool Includes(const Lineage& lineage, uint32_t user) const;
     WrittenFiles Collect() const;
+    bool IsDerived(InodeId file, const Output& output) const;
+    void OnModified(InodeId file);
   };
   struct Mappable {
     Actor opener;
@@ -122,7 +128,6 @@ class WriteScopes {
   std::vector<std::shared_ptr<EarlierOutputs>> FindRetriesOf(Actor actor, bool or_first = false)
       ABSL_LOCKS_EXCLUDED(mu_);
   void OnLossRead(uint64_t handle, const Result<LostFiles>& lost) ABSL_LOCKS_EXCLUDED(mu_);
-  void OnIncompleteInput(Actor reader, InodeId file, Moment opened);
   // Returns the new files that may have been computed from lost bytes.
   std::vector<InodeId> FindDerived(uint64_t handle) ABSL_LOCKS_EXCLUDED(mu_);
 

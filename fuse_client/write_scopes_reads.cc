@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "common/retry.h"
 #include "fuse_client/write_scopes.h"
 
 namespace cairn::fuse {
@@ -30,10 +31,9 @@ std::vector<std::shared_ptr<EarlierOutputs>> WriteScopes::FindRetriesOf(Actor ac
   return retries;
 }
 
-void WriteScopes::OnLookedUp(Actor caller, const Entry& entry, bool may_replace) {
+void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
   if (!S_ISREG(entry.attributes.st_mode)) return;
-  for (const auto& retry : FindRetriesOf(caller, entry.is_incomplete))
-    retry->OnLookedUp(entry, may_replace);
+  for (const auto& retry : FindRetriesOf(caller, entry.is_incomplete)) retry->OnLookedUp(entry);
   if (!entry.is_incomplete) return;
   const absl::MutexLock lock(&mu_);
   OnScopesChanged();
@@ -72,6 +72,7 @@ void WriteScopes::OnLossRead(uint64_t handle, const Result<LostFiles>& lost) {
   const auto scope = scopes_.find(handle);
   if (scope == scopes_.end()) return;
   scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
+  scope->second.has_read_lost_bytes = true;
   scope->second.last_good_write = std::min<uint64_t>(scope->second.last_good_write, writes_);
 }
 
@@ -79,23 +80,27 @@ void WriteScopes::OnOpenedInput(Actor reader, const MountedFileSystem::Opened& o
   if (!has_scopes_) return;
   const InodeId file(opened.entry.attributes.st_ino);
   OnRead(reader, file, {opened.file, 0, 0});
-  if (opened.entry.is_incomplete) OnIncompleteInput(reader, file, Now(opened.entry));
+  if (opened.entry.is_incomplete)
+    OnIncompleteInput(reader, file, Now(opened.entry),
+                      /*was_read=*/opened.entry.attributes.st_size == 0);
 }
 
 // The job may have inherited the descriptor.
-void WriteScopes::OnClosedInput(Actor reader, InodeId file, Moment opened) {
+void WriteScopes::OnClosedInput(Actor reader, InodeId file, Moment opened, bool was_read) {
   if (!has_scopes_) return;
   if (!opened.is_incomplete && !files_.HasLostPowerSince(opened.checked_power_losses)) return;
   if (FindScopesOf(reader).empty()) return;
   // Without an answer, the end of the job decides.
   const Status checked = files_.AwaitPowerLossChecks();
   const Result<Entry> entry = checked.ok() ? files_.GetAttributes(file) : Fail(checked);
-  if (!entry || entry->is_incomplete) OnIncompleteInput(reader, file, opened);
+  if (!entry) OnIncompleteInput(reader, file, {.writes = UINT64_MAX}, /*was_read=*/false);
+  if (entry && entry->is_incomplete) OnIncompleteInput(reader, file, opened, was_read);
 }
 
 // A log or a database stays marked, and is no input of a job that writes it.
-void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened) {
+void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened, bool was_read) {
   constexpr size_t kMaxIncompleteInputs = 4096;
+  if (!has_scopes_) return;
   const std::vector<uint64_t> handles = FindScopesOf(reader);
   const std::string path = files_.DescribePath(file);
   const absl::MutexLock lock(&mu_);
@@ -104,25 +109,56 @@ void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened) {
     if (scope.files.contains(file) && scope.files.at(file).has_new_bytes) continue;
     if (scope.incomplete_inputs.size() == kMaxIncompleteInputs) continue;
     scope.incomplete_inputs[file] = path;
+    scope.has_read_lost_bytes |= was_read;
     scope.last_good_write = std::min(scope.last_good_write, opened.writes);
     scope.earlier->OnOpenedIncomplete(file);
     has_retries_ = true;
   }
 }
 
-// An input that was replaced may have been repaired, as by `rsync --checksum`.
+void WriteScopes::Scope::OnModified(InodeId file) {
+  earlier->OnModified(file);
+  if (incomplete_inputs.erase(file) == 0 || !incomplete_inputs.empty() || of_read.count > 0) return;
+  last_good_write = UINT64_MAX;
+  has_read_lost_bytes = false;
+}
+
+bool WriteScopes::Scope::IsDerived(InodeId file, const Output& output) const {
+  return output.was_empty && output.last_write > last_good_write &&
+         !incomplete_inputs.contains(file);
+}
+
+void WriteScopes::OnClosedOutput(InodeId file) {
+  if (!has_scopes_) return;
+  bool needs_mark = false;
+  absl::ReleasableMutexLock lock(&mu_);
+  for (auto& [handle, scope] : scopes_) {
+    const auto output = scope.has_read_lost_bytes ? scope.files.find(file) : scope.files.end();
+    if (output == scope.files.end() || !scope.IsDerived(file, output->second)) continue;
+    needs_mark = output->second.is_marked = true;
+  }
+  lock.Release();
+  if (needs_mark) (void)files_.MarkIncomplete({file}).ok();  // The end of the job repeats it.
+}
+
+// rsync opens the files that it repairs, but need not read them.
 std::vector<InodeId> WriteScopes::FindDerived(uint64_t handle) {
   absl::ReleasableMutexLock copying(&mu_);
   const auto scope = scopes_.find(handle);
   if (scope == scopes_.end()) return {};
   std::vector<InodeId> later;
+  bool has_read = scope->second.has_read_lost_bytes;
   for (const auto& [file, output] : scope->second.files) {
-    if (output.was_empty && output.last_write > scope->second.last_good_write)
-      later.push_back(file);
+    if (output.is_marked || scope->second.IsDerived(file, output)) later.push_back(file);
+    has_read |= output.is_marked;
   }
-  if (scope->second.of_read.count > 0) return later;
   const std::map<InodeId, std::string> inputs = scope->second.incomplete_inputs;
   copying.Release();
+  std::erase_if(later, [this](InodeId file) {
+    const Result<Entry> entry = files_.GetAttributes(file);
+    return entry ? entry->attributes.st_nlink == 0 : !MayRetryUnchanged(entry.error().code());
+  });
+  if (has_read) return later;
   std::set<std::string> paths;
   for (const InodeId file : later) paths.insert(files_.DescribePath(file));
   const auto is_replaced = [&](const auto& input) { return paths.contains(input.second); };

@@ -82,7 +82,7 @@ def outputs_of_a_lost_intermediate_file_are_incomplete():
         script_as(c, BEN, backup)
 
 
-def no_user_skips_the_unfinished_output_of_a_crashed_host():
+def no_retry_skips_the_unfinished_output_of_a_crashed_host():
     with shared_host() as c, extra_mount(c, "rw") as (point, host), contextlib.ExitStack() as stack:
         (c.mount / "work").write_text("[ -e out ] || { exec 3>out; sync .; echo; exec cat <&9; }")
         for name in ALL:
@@ -91,8 +91,9 @@ def no_user_skips_the_unfinished_output_of_a_crashed_host():
         os.kill(host, signal.SIGKILL)
         for name in ALL:
             retry = f"exec 9</dev/null; {RUNNERS[name]}"
-            assert "has skipped" in refusal_of(c, BEN, retry, c.mount / name), name
-            script_as(c, BEN, f"rm out; {retry}", c.mount / name)
+            user = BEN if "queue" in name else ADA
+            assert "has skipped" in refusal_of(c, user, retry, c.mount / name), name
+            script_as(c, user, f"rm out; {retry}", c.mount / name)
 
 
 def a_file_that_was_handed_over_is_synced_and_gets_no_mark():
@@ -103,8 +104,25 @@ def a_file_that_was_handed_over_is_synced_and_gets_no_mark():
         script_as(c, ADA, "cairn sync .; seq 50000 | cmp c; cmp c d", point)
 
 
+def derived_files_are_marked_at_their_close_and_strangers_are_unaffected():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, BEN, "touch usage")
+        script_as(c, ADA, "seq 50000 | tee a b c >d", point)
+        cut_power()
+        assert "lost" in refusal_of(c, ADA, "cairn sync .", point)
+        script_as(c, BEN, "cairn lock run usage -- du -s .")
+        for n, work in enumerate(("gzip <a >new; cairn txn --rename new published",
+                                  "sed -i s/x/y/ b", "cat c >rotated; echo >c")):
+            assert "incomplete" in refusal_of(c, ADA, f"cairn lock run {n} -- sh -c '{work}'")
+        repair = "cairn lock run repair -- rsync -a good d"
+        script_as(c, ADA, f"seq 9 >good; {repair} || {repair}")
+        listed = script_as(c, ADA, "cairn sync --list-incomplete .").stdout.split()
+        assert sorted(listed) == ["./a", "./b", "./new", "./rotated"], listed
+
+
 if __name__ == "__main__":
     main(consumers_wait_until_the_uploading_host_has_marked_its_files,
          outputs_of_a_lost_intermediate_file_are_incomplete,
-         no_user_skips_the_unfinished_output_of_a_crashed_host,
-         a_file_that_was_handed_over_is_synced_and_gets_no_mark)
+         no_retry_skips_the_unfinished_output_of_a_crashed_host,
+         a_file_that_was_handed_over_is_synced_and_gets_no_mark,
+         derived_files_are_marked_at_their_close_and_strangers_are_unaffected)
