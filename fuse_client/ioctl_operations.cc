@@ -156,7 +156,8 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
 
 void AnswerSyncRequest(fuse_req_t request, InodeId inode, size_t size, std::string_view name) {
   if (name == kClonedAttribute) {
-    ScopesOf(request).OnCloned(CallingActor(), [&] {
+    (void)FileSystemOf(request).AwaitPowerLossChecks().ok();  // The clone fails in such an outage.
+    ScopesOf(request).OnCloned({KernelLink::CallingThread(), KernelLink::CallingUser()}, [&] {
       return FileSystemOf(request).SyncAtOrBelow(CallerOf(request), inode, kLongestWriteBack);
     });
     fuse_reply_err(request, ENODATA);

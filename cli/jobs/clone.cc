@@ -45,6 +45,8 @@ Result<ExitCode> RunCloneVerb(const CloneOptions& options, const Console& consol
         "database\n",
         Printable(options.source + suffix));
   }
+  // The first request lets the clone inherit pending marks. The second covers a loss meanwhile.
+  ::getxattr(options.source.c_str(), kClonedAttribute, nullptr, 0);
   Result<ExitCode> code = RunCloneRequest(mount, request, options.job, console);
   if (code == ExitCode::kOk) ::getxattr(options.source.c_str(), kClonedAttribute, nullptr, 0);
   return code;

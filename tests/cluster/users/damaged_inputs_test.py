@@ -4,6 +4,7 @@ import contextlib
 import os
 import signal
 import tempfile
+import threading
 
 from harness import main
 from mounts.accepted_writes_test import extra_mount
@@ -37,18 +38,22 @@ def consumers_wait_until_the_uploading_host_has_marked_its_files():
         script_as(c, 0, "cat */out >/dev/null")
         machine.cut_power([])
         os.kill(uploader, signal.SIGSTOP)
+        # The leader waits 10 s for a silent mount, and a slow boot must not use them up.
+        wake = threading.Timer(9, os.kill, (uploader, signal.SIGCONT))
+        wake.start()
         try:
             machine.boot()
             jobs = [stack.enter_context(started_as(c, ADA, f"cd {n}; {script}"))
                     for n, script in enumerate(scripts)]
             script_as(c, 0, "cat 7/out >/dev/null; sleep 1")  # The uploading host is this late.
         finally:
+            wake.cancel()
             os.kill(uploader, signal.SIGCONT)
         errors = [job.communicate(timeout=120)[1] for job in jobs]
         missed = [(job.args[-1], text) for job, text in zip(jobs, errors) if job.returncode != 1]
         assert not missed, missed
         listed = script_as(c, ADA, "cairn sync --list-incomplete .").stdout.split()
-        assert {"./0/packed", "./1/claimed.gz"} <= set(listed), listed
+        assert {"./0/packed", "./1/claimed.gz", "./5/done"} <= set(listed), listed
 
 
 def outputs_of_a_lost_intermediate_file_are_incomplete():
