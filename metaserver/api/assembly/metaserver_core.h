@@ -33,7 +33,7 @@ struct CoreParts {
   DiskReserve& reserve;
   // The three calls to chunkservers.
   ChunkRemover& remover;
-  FoldCall merge;
+  MergeCall merge;
   EraWatch::Prompt prompt;
   std::function<ServerId()> self;
   uint64_t memory_bytes = 0;  // Limits the number of leases.

@@ -11,7 +11,7 @@
 
 namespace cairn {
 
-FoldCall MakeFoldCall(ChannelPool& channels) {
+MergeCall MakeMergeCall(ChannelPool& channels) {
   return [&channels](const v1::ServerRecord& primary, const v1::FoldChunksRequest& request,
                      Deadline deadline, std::function<void(Result<v1::FoldChunksResponse>)> done) {
     ChannelTo(channels, primary)
@@ -61,7 +61,7 @@ Status FoldRound::AddChunk(const LayerFold& fold, uint64_t index, size_t tag, bo
   return OkStatus();
 }
 
-FoldRound::Answer FoldRound::Send(const FoldCall& call, Deadline deadline) {
+FoldRound::Answer FoldRound::Send(const MergeCall& call, Deadline deadline) {
   const auto left = std::make_shared<Countdown>(frames_.size());
   for (auto& [primary, frame] : frames_) {
     call(*map_.FindServer(primary), frame.request, deadline,

@@ -18,11 +18,12 @@
 namespace cairn {
 
 // `done` runs exactly once, on any thread, soon after the deadline at the latest.
-using FoldCall = std::function<void(const v1::ServerRecord& primary, const v1::FoldChunksRequest&,
-                                    Deadline, std::function<void(Result<v1::FoldChunksResponse>)>)>;
+using MergeCall =
+    std::function<void(const v1::ServerRecord& primary, const v1::FoldChunksRequest&, Deadline,
+                       std::function<void(Result<v1::FoldChunksResponse>)>)>;
 
 // `channels` must outlive it.
-FoldCall MakeFoldCall(ChannelPool& channels);
+MergeCall MakeMergeCall(ChannelPool& channels);
 
 // What is to be done with the chunks of one lower layer.
 struct LayerFold {
@@ -61,7 +62,7 @@ class FoldRound {
   Status AddChunk(const LayerFold& fold, uint64_t index, size_t tag, bool link = false);
   bool is_full() const { return is_full_; }
   // Blocks until all have answered.
-  Answer Send(const FoldCall& call, Deadline deadline);
+  Answer Send(const MergeCall& call, Deadline deadline);
 
  private:
   struct Frame {

@@ -193,8 +193,8 @@ Status LayerCollector::VisitMarkedLayers(Round& round) {
   const InodeId first = std::exchange(next_layer_, InodeId());
   std::vector<InodeId> marked;
   const auto visit = [&](std::string_view key, auto) {
-                                     marked.emplace_back(schema::KeyNumber(key.substr(1)));
-                                     return marked.size() <= kMarksPerRound;
+    marked.emplace_back(schema::KeyNumber(key.substr(1)));
+    return marked.size() <= kMarksPerRound;
   };
   RETURN_IF_ERROR(round.view->Scan(schema::kLayerMarkPrefix, schema::LayerMarkKey(first), visit));
   task_.SetBacklog(marked.size());

@@ -31,7 +31,7 @@ struct LayerCollectorParts {
   ReplicatedState& state;
   RemovalParts disks;
   Eras& eras;
-  FoldCall fold;
+  MergeCall fold;
   RecallAndPropose recall_and_propose;
   TaskScheduler& tasks;
 };

@@ -86,7 +86,7 @@ LayerFold FoldOfPlan(const LayerPlan& plan) {
 }
 
 LayerFolder::LayerFolder(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry,
-                         FoldCall call, TaskScheduler& tasks)
+                         MergeCall call, TaskScheduler& tasks)
     : state_(state),
       maps_(maps),
       registry_(registry),

@@ -23,8 +23,8 @@ LayerFold FoldOfPlan(const LayerPlan& plan);
 // Thread-safe, except RunOnce(). Its parts must outlive it.
 class LayerFolder {
  public:
-  LayerFolder(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry, FoldCall call,
-              TaskScheduler& tasks);
+  LayerFolder(ReplicatedState& state, MapCache& maps, const ServerRegistry& registry,
+              MergeCall call, TaskScheduler& tasks);
 
   // The layer's next step is END_FOLD, nothing keeps that waiting, and it is trimmed. A folder that
   // has enough to do ignores this, so the caller repeats it.
@@ -62,7 +62,7 @@ class LayerFolder {
   ReplicatedState& state_;
   MapCache& maps_;
   const ServerRegistry& registry_;
-  const FoldCall call_;
+  const MergeCall call_;
   const Clock& clock_;
   absl::Mutex mu_;
   std::map<InodeId, uint64_t> added_ ABSL_GUARDED_BY(mu_);

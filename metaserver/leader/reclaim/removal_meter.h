@@ -14,7 +14,7 @@ namespace cairn {
 // Thread-safe. Its parts must outlive it.
 class DiskRemovalMeter final : public RemovalMeter {
  public:
-  DiskRemovalMeter(ReplicatedState& state, MapCache& maps, FoldCall call)
+  DiskRemovalMeter(ReplicatedState& state, MapCache& maps, MergeCall call)
       : state_(state), maps_(maps), call_(std::move(call)) {}
 
   // kBusy: too many pages wait already.
@@ -29,7 +29,7 @@ class DiskRemovalMeter final : public RemovalMeter {
 
   ReplicatedState& state_;
   MapCache& maps_;
-  const FoldCall call_;
+  const MergeCall call_;
   std::atomic<int> waiting_ = 0;
   ThreadPool thread_{"removal-meter"};
 };

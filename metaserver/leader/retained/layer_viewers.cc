@@ -85,7 +85,7 @@ std::optional<LayerFold> MakePrune(InodeId id, const v1::LayerRecord& layer,
   return prune;
 }
 
-std::vector<HiddenBlocks> CountHiddenBlocks(const MapSnapshot& map, const FoldCall& call,
+std::vector<HiddenBlocks> CountHiddenBlocks(const MapSnapshot& map, const MergeCall& call,
                                             const std::vector<LayerFold>& prunes,
                                             const std::function<bool()>& is_wanted) {
   std::vector<HiddenBlocks> hidden(prunes.size());

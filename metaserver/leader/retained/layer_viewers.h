@@ -36,7 +36,7 @@ struct HiddenBlocks {
 };
 
 // Asks the primaries what each prune would free. Blocks, and ends early if `is_wanted` says no.
-std::vector<HiddenBlocks> CountHiddenBlocks(const MapSnapshot& map, const FoldCall& call,
+std::vector<HiddenBlocks> CountHiddenBlocks(const MapSnapshot& map, const MergeCall& call,
                                             const std::vector<LayerFold>& prunes,
                                             const std::function<bool()>& is_wanted);
 

@@ -18,7 +18,7 @@ namespace cairn {
 struct ScanParts {
   ReplicatedState& state;
   MapCache& maps;
-  FoldCall fold;
+  MergeCall fold;
   const Clock& clock;
 };
 

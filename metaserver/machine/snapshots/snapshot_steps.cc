@@ -224,7 +224,7 @@ Status RunStepOfSnapshot(const SnapshotStep& step, MetadataTransaction& txn) {
 Result<std::vector<InodeId>> FindBusyInodes(const ReadView& view, InodeId directory) {
   std::vector<InodeId> delegated;
   const auto add = [&](std::string_view key, auto) {
-                              delegated.push_back(schema::ParseDelegationKey(key).second);
+    delegated.push_back(schema::ParseDelegationKey(key).second);
   };
   RETURN_IF_ERROR(VisitRawRows(view, schema::kDelegationPrefix, add));
   ASSIGN_OR_RETURN(const auto written, LoadKeys(view, schema::kExtendPrefix, schema::KeyInode));

@@ -20,7 +20,7 @@ class BallastTest : public ::testing::Test {
     return file ? (*file)->Size().value_or(0) >> 20 : 0;
   }
 
-  TemporaryDirectory place_;
+  cairn::TemporaryDirectory place_;
   SmallDisk disk_{uint64_t{100} << 30};
   Ballast ballast_{disk_, place_.path()};
 };

@@ -54,13 +54,13 @@ class EraWatchTest : public ClusterFixture {
 TEST_F(EraWatchTest, RuleS4DisksFlushOnlyWhenTheEraHasPassedEverywhere) {
   EXPECT_EQ(Beat(1)->era(), 1u);
   Await();
-  EXPECT_THAT(std::exchange(prompted_, {}), testing::ElementsAre(1, 2, 3));
+  EXPECT_THAT(std::exchange(prompted_, {}), ::testing::ElementsAre(1, 2, 3));
   Say(1, 1, 0);
   Say(2, 1, 0);
   EXPECT_EQ(Say(1, 1, 0), 0u);
   Say(3, 1, 0);
   EXPECT_EQ(watch_->Reached(Stage::kPassed), 1u);
-  EXPECT_THAT(prompted_, testing::ElementsAre(1, 2, 3));
+  EXPECT_THAT(prompted_, ::testing::ElementsAre(1, 2, 3));
   EXPECT_EQ(Say(1, 1, 0), 1u);
   EXPECT_FALSE(told_);
   AllSay(1, 1);

@@ -113,7 +113,7 @@ class LayerFixture : public ClusterFixture, public ChunkRemover, public Eras {
     done(disk_status_);
   }
   // Each chunk has ten blocks, and three of them are hidden.
-  FoldCall Folds() {
+  MergeCall Folds() {
     return [this](const auto&, const v1::FoldChunksRequest& request, Deadline, const auto& done) {
       if (!disk_status_.ok()) return done(Fail(disk_status_));
       v1::FoldChunksResponse response;

@@ -75,7 +75,7 @@ Status Host::OpenState() {
 }
 
 void Host::AssembleCore() {
-  const FoldCall merge = [this](const auto&, const auto& request, Deadline, DiskReply done) {
+  const MergeCall merge = [this](const auto&, const auto& request, Deadline, DiskReply done) {
     CallDisk([this, request] { return world_.chunkserver().Merge(request); }, std::move(done));
   };
   const auto prompt = [this](const auto&, Deadline) { world_.chunkserver().Prompt(); };
