@@ -51,7 +51,7 @@ def is_running(pid):
     """A process that has ended but was not yet reaped by its parent is not running."""
     try:
         state = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0]
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):
         return False
     return state != "Z"
 
