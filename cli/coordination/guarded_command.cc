@@ -95,10 +95,14 @@ class CommandWatch {
     }
   }
 
+  bool IsStopping(const GroupWitness& witness) const {
+    return is_stopping_ || witness.stop_signal() != 0;
+  }
+
   // After a stop signal, a shell ends at once while the programs that it has started clean up.
   EndCause AwaitCleanUp(const GroupWitness& witness) {
     if (!ReapChildren()) return EndCause::kExited;
-    if (!is_stopping_ && witness.stop_signal() == 0) return AwaitFilters();
+    if (!IsStopping(witness)) return AwaitFilters();
     std::this_thread::sleep_for(kSignalsArriveWithin);
     std::set<pid_t> asked;
     for (const Deadline end = Deadline::After(kCleanUpTime); ReapChildren() && !end.Passed();) {
@@ -190,7 +194,11 @@ class CommandWatch {
     ::setpgid(0, 0);  // SIGKILL to the worker's group must leave somebody to end the rest.
     CommandWatch watch(command, child, orders, children);
     end = watch.AwaitCommand();
+    const bool has_orphans = ReapChildren();
     if (end.cause == EndCause::kExited) end.cause = watch.AwaitCleanUp(witness);
+    // The signal may have cut their output short.
+    if (end.exit_code == 0 && has_orphans && watch.IsStopping(witness))
+      end.exit_code = 128 + SIGTERM;
     ReceivePacket(report[0], end.start_error);
     EndAllDescendants();  // The lock must outlast every process that may still write.
   }

@@ -159,6 +159,16 @@ def ctrl_c_stops_the_script_and_background_programs_may_clean_up():
             assert shell.communicate(timeout=30)[0] == b""
 
 
+def a_job_whose_filter_is_stopped_is_not_acknowledged():
+    work = 'trap "exit 0" TERM; exec > >(cat; sleep 99); echo >&2; while :; do sleep 0.1; done'
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q; cairn queue put q --name job x")
+        with started_as(c, ADA, f"exec cairn queue work q --results . -- bash -c '{work}'") as job:
+            job.stderr.readline()
+            job.terminate()
+            assert job.wait(30) == 143 and (c.mount / "q/job").exists()
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -166,4 +176,5 @@ if __name__ == "__main__":
          a_result_is_whole_and_replaces_no_waiting_job,
          a_job_that_cannot_be_finished_does_not_end_its_worker,
          a_lock_outlasts_the_switch_of_a_link_to_its_directory,
-         ctrl_c_stops_the_script_and_background_programs_may_clean_up)
+         ctrl_c_stops_the_script_and_background_programs_may_clean_up,
+         a_job_whose_filter_is_stopped_is_not_acknowledged)
