@@ -72,6 +72,7 @@ void WriteScopes::OnLossRead(uint64_t handle, const Result<LostFiles>& lost) {
   const auto scope = scopes_.find(handle);
   if (scope == scopes_.end()) return;
   scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
+  if (!lost) return;  // A check without an answer fails the job, but justifies no mark.
   scope->second.has_read_lost_bytes = true;
   scope->second.last_good_write = std::min<uint64_t>(scope->second.last_good_write, writes_);
 }
