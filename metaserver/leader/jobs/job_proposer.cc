@@ -7,6 +7,7 @@
 
 #include "common/printable.h"
 #include "metaserver/machine/jobs/endangered_databases.h"
+#include "metaserver/machine/jobs/restore_usage.h"
 #include "metaserver/machine/jobs/tree_job_steps.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
 
@@ -177,6 +178,11 @@ void JobProposer::TryAgain(const AttemptPtr& attempt) {
     return attempt->Abort({ErrorCode::kBusy, std::string(status.message())});
   const Result<TriedStep> tried = TryTreeJobStep(attempt->command, parts_.state);
   if (!tried) status = tried.error();
+  if (const auto& step = attempt->command.tree_job();
+      status.code() == ErrorCode::kBusy && step.is_in_place()) {
+    for (const QuotaId quota : FindQuotasOfRestore(*parts_.state.View(), step))
+      parts_.proposer.quotas().Recall(quota);
+  }
   if (status.ok() && tried->begins_discard) status = CheckTrashCanKeep(parts_.space, parts_.state);
   if (!status.ok()) return attempt->Abort(std::move(status));
   attempt->replaces = tried->replaces;

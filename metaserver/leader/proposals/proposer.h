@@ -32,6 +32,7 @@ class Proposer {
   void TellWoken(const v1::Outcome& outcome);
 
   WriteGate& gate() { return gate_; }
+  QuotaWatch& quotas() { return quotas_; }
 
  private:
   ReplicatedState& state_;

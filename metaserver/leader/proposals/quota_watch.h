@@ -25,6 +25,8 @@ class QuotaWatch {
 
   // Call it when views show the command of the session that has this outcome.
   void Follow(SessionId session, const v1::Outcome& outcome);
+  // Asks the mounts to return their allowances.
+  void Recall(QuotaId quota);
   // Returns whether somebody has lately had to wait for the allowances of the quota.
   bool IsContended(QuotaId quota) const;
   // Returns the error in a form that the session's mount knows.
@@ -52,7 +54,6 @@ class QuotaWatch {
   bool TakesAllowances(SessionId session) const;
   Status CheckWriter(SessionId session, InodeId inode, const v1::Caller* creator);
   void NoteNearLimit(SessionId session);
-  void Recall(QuotaId quota);
 
   ReplicatedState& state_;
   SessionTable& sessions_;

@@ -47,7 +47,8 @@ Status BeginReplacement(v1::InodeRecord& result, const v1::Time& now, v1::TreeJo
   // The job of a file ends at once, so it cannot discard a tree.
   const bool may_discard = old && (IsDirectory(result) || !IsDirectory(*old));
   if (const Result<bool> with_both = CheckSharedQuotas(result, Room(), now, job, txn); !with_both) {
-    if (!old || !may_discard) return with_both.error();
+    if (!old || !may_discard || with_both.error().code() == ErrorCode::kBusy)
+      return with_both.error();
     ASSIGN_OR_RETURN(const bool is_planned, PlanDiscard(result, *old, now, job, txn));
     if (!is_planned) return OkStatus();
   }

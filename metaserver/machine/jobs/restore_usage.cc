@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <string>
 
 #include "metaserver/machine/quotas/quota_status.h"
+#include "metaserver/machine/rows/tree_job_rows.h"
+#include "metaserver/machine/snapshots/past_view.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
 
@@ -45,6 +48,11 @@ Result<bool> CheckSwap(const ReadView& view, QuotaId quota, const UsageSwap& swa
     const uint64_t result = both - std::min(both, swap.replaced.*part);
     if (result > standing->Limit(part, now) && swap.added.*part > swap.replaced.*part) {
       return Fail(JobExceedsQuota(view, *standing, part, result, now));
+    }
+    if (swap.added.*part > swap.replaced.*part) {
+      Standing after = *standing;
+      after.used.*part = result;
+      RETURN_IF_ERROR(after.CheckRoom(part, 0, now));
     }
     is_exceeded |= both > standing->Limit(part, now);
   }
@@ -92,6 +100,23 @@ Result<bool> CheckSharedQuotas(const v1::InodeRecord& result, Room old_usage, co
     is_any_exceeded |= is_exceeded;
   }
   return is_any_exceeded;
+}
+
+std::vector<QuotaId> FindQuotasOfRestore(const ReadView& view, const v1::TreeJobCommand& step) {
+  const auto job = LoadTreeJob(view, step.id()).value_or(v1::TreeJobRecord());
+  const v1::TreeJobOrder& order = step.has_order() ? step.order() : job.order();
+  const InodeId directory(order.directory());
+  std::vector<QuotaId> quotas{QuotaId::OfUser(order.caller().uid()),
+                              QuotaId::OfGroup(order.caller().gid())};
+  if (const auto source = LoadInode(PastView(view), InodeId(order.inode())))
+    std::ranges::copy(OwnerQuotasOf(*source), std::back_inserter(quotas));
+  if (const auto target = LoadEntry(view, directory, order.name()))
+    quotas.push_back(QuotaId::OfDirectory(InodeId(target->inode())));
+  if (const auto above = FindQuotasAbove(view, directory))
+    std::ranges::transform(*above, std::back_inserter(quotas), &QuotaAbove::quota);
+  for (const v1::RestoreUsage::Owner& owner : job.usage().owners())
+    quotas.push_back({owner.quota()});
+  return quotas;
 }
 
 }  // namespace cairn

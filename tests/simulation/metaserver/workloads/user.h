@@ -19,8 +19,6 @@ namespace cairn::testing {
 struct SharedQuota {
   uint64_t limit_bytes = 0;
   std::map<uint64_t, uint64_t> unspent_bytes{};  // Of allowances, by session.
-  // A rollback ignores allowances (docs/operations/quotas.md), so these two exclude each other.
-  int writers = 0;
   int rollbacks = 0;  // While one runs, the old and the new tree both count.
 };
 

@@ -191,8 +191,6 @@ void User::Write(const std::string& path) {
   const uint64_t inode = InodeOf(path);
   const uint64_t offset = AnyOffset();
   const uint32_t value = ++serial_;
-  world_.SleepUntil([this] { return quota_.rollbacks == 0; });
-  ++quota_.writers;
   v1::ReturnAllowancesRequest unused;
   unused.set_session(client_.session());
   const Result<v1::Allowance> allowance = TakeAllowance(path, offset);
@@ -202,7 +200,6 @@ void User::Write(const std::string& path) {
     *unused.mutable_allowances(0)->mutable_released() = allowance->granted();
     (void)world_.Call<v1::AllowancesResponse>(v1::METADATA_RETURN_ALLOWANCES, unused).has_value();
   }
-  --quota_.writers;
   Close(inode);
   Conclude("block writes", status, Changed(tree_, inode, [&](FileCopy& file) {
              file.size = std::max(file.size, offset + kBlockSize);

@@ -84,7 +84,6 @@ void User::RollBack(v1::CloneRequest request, const FileTree& source) {
   const std::string path = "/" + request.target();
   request.set_replaces(true);
   ++quota_.rollbacks;
-  world_.SleepUntil([this] { return quota_.writers == 0; });
   const auto job = AwaitJob(world_.Call<v1::TreeJobInfo>(v1::FILES_CLONE, request));
   --quota_.rollbacks;
   const FileTree actual = ReadTree(world_, home_);
