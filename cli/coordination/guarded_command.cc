@@ -119,7 +119,7 @@ class CommandWatch {
     const int input = std::max(command_.input, STDIN_FILENO);
     const int result = command_.tail == nullptr ? -1 : command_.tail->result_pipe();
     // A background `git gc`, say, must remove its lock files.
-    if (ReapChildren() && !KillChildrenExceptFilters(SIGTERM, input, result))
+    if (ReapChildren() && KillChildrenExceptFilters(SIGTERM, input, result).killed > 0)
       ::dprintf(STDERR_FILENO,
                 "cairn: terminating background processes that the command did not wait for\n");
     for (const Deadline end = Deadline::After(std::chrono::seconds(1));
@@ -127,7 +127,7 @@ class CommandWatch {
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }
     for (const Deadline end = Deadline::After(kCleanUpTime);
-         ReapChildren() && KillChildrenExceptFilters(SIGKILL, input, result);) {
+         ReapChildren() && KillChildrenExceptFilters(SIGKILL, input, result).filters > 0;) {
       if (end.Passed()) return EndCause::kTimedOut;
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }

@@ -11,6 +11,7 @@
 #include <map>
 #include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -66,6 +67,29 @@ bool MaskHasSignal(pid_t process, std::string_view field, int number) {
   return (mask >> (number - 1) & 1) != 0;
 }
 
+std::string ReadDescriptorTarget(pid_t process, int descriptor) {
+  std::error_code error;
+  const auto target =
+      std::filesystem::read_symlink(fmt::format("/proc/{}/fd/{}", process, descriptor), error);
+  return error == std::errc::permission_denied ? "/dev/unknown" : target.string();
+}
+
+// Returns the pipe, and those that lead to it through descendants.
+std::set<std::string> FindPipesInto(int pipe) {
+  if (pipe < 0) return {};
+  std::set<std::string> pipes{ReadDescriptorTarget(::getpid(), pipe)};
+  const std::vector<pid_t> processes = ListOwnDescendants();
+  for (size_t known = 0; std::exchange(known, pipes.size()) < pipes.size();) {
+    for (const pid_t process : processes) {
+      const std::string source = ReadDescriptorTarget(process, STDIN_FILENO);
+      if (source.starts_with("pipe:") &&
+          pipes.contains(ReadDescriptorTarget(process, STDOUT_FILENO)))
+        pipes.insert(source);
+    }
+  }
+  return pipes;
+}
+
 }  // namespace
 
 bool IsFamilyStopped() {
@@ -103,28 +127,23 @@ void EndAllDescendants() {
   }
 }
 
-bool KillChildrenExceptFilters(int signal, int input, int result_pipe) {
-  const auto file_of = [](pid_t process, int descriptor) {
-    std::error_code error;
-    const auto target =
-        std::filesystem::read_symlink(fmt::format("/proc/{}/fd/{}", process, descriptor), error);
-    return error == std::errc::permission_denied ? "/dev/unknown" : target.string();
-  };
+Leftovers KillChildrenExceptFilters(int signal, int input, int result_pipe) {
+  const std::set<std::string> result_pipes = FindPipesInto(result_pipe);
   const std::multimap<pid_t, pid_t> children = ReadChildrenByParent();
   const auto [first, last] = children.equal_range(::getpid());
-  bool has_filter = false;
+  Leftovers found;
   for (auto child = first; child != last; ++child) {
-    const std::string source = file_of(child->second, STDIN_FILENO);
+    const std::string source = ReadDescriptorTarget(child->second, STDIN_FILENO);
     const bool has_own_input = !source.starts_with("/dev/") && !source.starts_with("socket:") &&
-                               source != file_of(::getpid(), input);
-    const bool writes_result = result_pipe >= 0 && file_of(child->second, STDOUT_FILENO) ==
-                                                       file_of(::getpid(), result_pipe);
+                               source != ReadDescriptorTarget(::getpid(), input);
+    const bool writes_result =
+        result_pipes.contains(ReadDescriptorTarget(child->second, STDOUT_FILENO));
     const bool is_filter =
         writes_result || (has_own_input && ::getsid(child->second) == ::getsid(0));
     if (!is_filter) ::kill(child->second, signal);
-    has_filter |= is_filter;
+    ++(is_filter ? found.filters : found.killed);
   }
-  return has_filter;
+  return found;
 }
 
 int PendingStopSignal(pid_t process) {

@@ -11,7 +11,7 @@ from ._durable import UNKNOWN_HISTORY, WriteScope
 from ._duration import Seconds
 from ._errors import ConditionFailed, LockLost, OutcomeUnknown
 from ._files import read_contents
-from ._mount import Directory
+from ._mount import Directory, Path
 from ._transaction import MOST_STEP_BYTES, Transaction, whole_seconds
 from ._wire import Message
 
@@ -57,6 +57,20 @@ class Worker:
             raise
 
 
+class _JobResult(Transaction):
+    """Refuses steps that no acknowledgement will commit."""
+
+    def __init__(self, worker: Worker, token: int, sync: bool) -> None:
+        super().__init__(worker.base, sync)
+        self._worker = worker
+        self._token = token
+
+    def _step(self, kind: str, path: Path, **more: object) -> Transaction:
+        if self._worker.token != self._token or self._worker.process != os.getpid():
+            raise LockLost("cannot add to the result of a job that this process does not hold")
+        return super()._step(kind, path, **more)
+
+
 class Job:
     """A job that this worker has taken. As a context manager it is acknowledged at the end of the
     block, or released if that raises an exception. A forked child does neither."""
@@ -72,7 +86,7 @@ class Job:
         self.attempts: int = taken["attempts"]  # This one is included.
         self._place = os.path.join(worker.place, self.name)
         # Its steps take effect with the acknowledgement, and so exactly once.
-        self.result = Transaction(worker.base, sync=scope is not None)
+        self.result: Transaction = _JobResult(worker, self.token, sync=scope is not None)
 
     def __enter__(self) -> "Job":
         return self

@@ -74,7 +74,7 @@ Result<InodeId> MakeDeadLetters(TransactionRun& run, v1::InodeRecord queue) {
   return InodeId(command.new_inode());
 }
 
-// Returns 0 if somebody has put something else under that name.
+// Anything else under that name is moved aside. Returns 0 if that is impossible.
 Result<InodeId> FindDeadLetters(TransactionRun& run, InodeId directory) {
   ASSIGN_OR_RETURN(v1::InodeRecord queue, LoadDirectory(run.txn(), directory));
   ASSIGN_OR_RETURN(const auto entry, FindEntry(run.txn(), directory, kDeadLetters));
@@ -83,7 +83,16 @@ Result<InodeId> FindDeadLetters(TransactionRun& run, InodeId directory) {
   const bool is_usable =
       found && found->attributes().frozen_top() == 0 &&
       (found->attributes().uid() == queue.attributes().uid() || found->attributes().uid() == 0);
-  return is_usable ? InodeId(entry->inode()) : InodeId();
+  const PathPlace place{directory, std::string(kDeadLetters), InodeId(entry->inode())};
+  if (is_usable) return place.inode;
+  if (run.txn().state().cluster_version() < kSharedHostsClusterVersion) return InodeId();
+  const std::string aside = fmt::format("{}.{}", kDeadLetters, place.inode.value);
+  ASSIGN_OR_RETURN(const auto taken, FindEntry(run.txn(), directory, aside));
+  ASSIGN_OR_RETURN(const v1::InodeRecord other, LoadInode(run.txn(), place.inode));
+  if (taken || !CheckNotFrozen(run.txn(), other).ok()) return InodeId();
+  RETURN_IF_ERROR(run.Rename(place, {directory, aside, InodeId()}));
+  ASSIGN_OR_RETURN(queue, LoadDirectory(run.txn(), directory));
+  return MakeDeadLetters(run, std::move(queue));
 }
 
 // A job that cannot move stays where it is, and counts as dead there.

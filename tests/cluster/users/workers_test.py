@@ -169,6 +169,31 @@ def a_job_whose_filter_is_stopped_is_not_acknowledged():
             assert job.wait(30) == 143 and (c.mount / "q/job").exists()
 
 
+def a_background_pipeline_finishes_its_result():
+    with shared_host() as c:
+        script_as(c, ADA, """cairn queue create q; cairn queue put q --name job x
+            cairn queue work q --once --results . -- sh -c '(sleep 2; seq 9) | cat | gzip &'
+            seq 9 | gzip | cmp job""")
+
+
+def no_user_can_take_the_name_of_the_dead_letters():
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q --attempts 1; chmod 1777 q")
+        script_as(c, BEN, "mkdir -m 700 q/.dead; echo >q/.dead/mine")
+        script_as(c, ADA, "cairn queue put q --name job x; ! cairn queue work q --once -- false")
+        wait_until((c.mount / "q/.dead/job").exists, 20, "the dead letter")
+        assert "job: attempt 1" in script_as(c, ADA, "cairn queue dead q").stdout
+        script_as(c, BEN, "cat q/.dead.*/mine")
+
+
+def a_result_after_the_acknowledgement_is_refused():
+    with shared_host() as c:
+        assert "LockLost" in refusal_of(c, ADA, """cairn queue create q; cairn queue put q x
+            python3 -c 'import cairn
+with cairn.Queue("q").take() as job: pass
+job.result.put("late", "")'""")
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -177,4 +202,7 @@ if __name__ == "__main__":
          a_job_that_cannot_be_finished_does_not_end_its_worker,
          a_lock_outlasts_the_switch_of_a_link_to_its_directory,
          ctrl_c_stops_the_script_and_background_programs_may_clean_up,
-         a_job_whose_filter_is_stopped_is_not_acknowledged)
+         a_job_whose_filter_is_stopped_is_not_acknowledged,
+         a_background_pipeline_finishes_its_result,
+         no_user_can_take_the_name_of_the_dead_letters,
+         a_result_after_the_acknowledgement_is_refused)
