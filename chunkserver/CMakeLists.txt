@@ -41,7 +41,8 @@ cairn_library(cairn_chunkreplication
           replication/write/write_path.cc replication/write/chain_relay.cc replication/disk/disk_queue.cc
           replication/read/mark_exchange.cc replication/group/arrival_order.cc
           replication/core/layer_access.cc replication/map/era_list.cc replication/read/absence_check.cc
-          replication/read/layer_view.cc replication/write/era_sync.cc replication/write/fold_path.cc
+          replication/read/layer_view.cc replication/write/era_sync.cc replication/write/fence_sync.cc
+          replication/write/fold_path.cc
           replication/write/fold_plan.cc
           replication/write/layered_write.cc
           replication/integrity/divergence_path.cc replication/peers/block_hashes.cc

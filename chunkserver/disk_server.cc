@@ -368,9 +368,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   AddDamage(vitals);
   vitals.set_provisional(!ProvisionalCluster().empty());
   if (around_.tls != nullptr) *vitals.mutable_certificate() = around_.tls->expiry();
-  FenceList& fences = replication_->parts().fences;
-  vitals.set_fences_known(fences.known());
-  vitals.set_fences_finished(fences.Finished());
+  replication_->fence_sync().AddTo(vitals);
   replication_->era_sync().AddTo(vitals);
   vitals.set_token_key_known(gate_->key_known());
   vitals.set_max_cluster_version(kMaxClusterVersion);
@@ -429,7 +427,9 @@ bool LocalDisk::Heard(const v1::HeartbeatResponse& answer) {
   gate_->Hear(answer);
   replication_->era_sync().Hear(answer);
   if (tester_ != nullptr) tester_->Hear(table_.self(), answer);
-  return replication_->parts().fences.Take(answer);
+  const bool knows_all_fences = replication_->parts().fences.Take(answer);
+  replication_->fence_sync().Advance();
+  return knows_all_fences;
 }
 
 void LocalDisk::AddDamage(v1::HeartbeatRequest& vitals) {

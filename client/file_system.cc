@@ -343,8 +343,9 @@ class Mount final : public MountedFileSystem {
                                     is_copy ? std::nullopt : std::optional(bytes),
                                     last_earlier_loss);
   }
-  void OnJobInterrupted(InodeId subject, const std::vector<InodeId>& files) override {
-    interrupted_.Add(subject, files);
+  void OnJobInterrupted(InodeId subject, const std::vector<InodeId>& files,
+                        BootTime began) override {
+    interrupted_.Add(subject, files, began);
   }
   void StoreHistorySoon(const Identity& who, InodeId lock, const std::string& history) override {
     incomplete_.StoreHistorySoon(ForClusterVersion(who), lock, history);
@@ -515,7 +516,7 @@ class Mount final : public MountedFileSystem {
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   IncompleteFiles incomplete_{parts_, *this};
-  PowerLossCheck power_{map_, unsynced_, write_back_, incomplete_};
+  PowerLossCheck power_{parts_, map_, unsynced_, write_back_, incomplete_};
   SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_, power_};
   InterruptedJobs interrupted_{parts_, write_back_, incomplete_};
   CachedHoleCheck cached_holes_{parts_, pool_};

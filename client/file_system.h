@@ -417,7 +417,8 @@ class MountedFileSystem {
     return LostFiles();
   }
   // Syncs the files of a job that has not. After an outage, the lock of `subject` waits for that.
-  virtual void OnJobInterrupted(InodeId /*subject*/, const std::vector<InodeId>& /*files*/) {}
+  virtual void OnJobInterrupted(InodeId /*subject*/, const std::vector<InodeId>& /*files*/,
+                                BootTime /*began*/) {}
   // Sets kHistoryAttribute in the background, as soon as a leader answers.
   virtual void StoreHistorySoon(const Identity& /*who*/, InodeId /*lock*/,
                                 const std::string& /*history*/) {}

@@ -225,8 +225,9 @@ void FileTable::MakeClosed(FileState& file, FileWriter::IdleState state) {
 
 void FileTable::OnUnlinked(InodeId inode) {
   if (inode == InodeId()) return;
-  if (const FileStatePtr file = Find(inode)) file->writer().OnUnlinked();
-  unsynced_->Forget(inode);
+  const FileStatePtr file = Find(inode);
+  if (file != nullptr) file->writer().OnUnlinked();
+  unsynced_->OnUnlinked(inode, file == nullptr ? nullptr : &file->writer());
   session_->losses().OnRemoved(inode);
 }
 

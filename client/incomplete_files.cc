@@ -58,12 +58,16 @@ Status IncompleteFiles::StoreMark(const LossLog::PendingMark& pending, Deadline 
   *request.mutable_mark_incomplete() = pending.mark;
   request.mutable_mark_incomplete()->clear_token();
   Status as_root = Change(metadata, {0, 0, {}}, request);
-  if (as_root.code() != ErrorCode::kPermission && as_root.code() != ErrorCode::kAccessDenied)
+  // An export reaches a file in the trash only with the token.
+  if (as_root.code() != ErrorCode::kPermission && as_root.code() != ErrorCode::kAccessDenied &&
+      as_root.code() != ErrorCode::kStaleHandle)
     return as_root;
   v1::SetAttributesRequest with_token = request;
   *with_token.mutable_mark_incomplete() = pending.mark;
   Status as_writer = Change(metadata, {::geteuid(), ::getegid(), {}}, with_token);
-  if (as_writer.ok() || MayRetryUnchanged(as_writer.code())) return as_writer;
+  if (as_writer.ok() || as_writer.code() == ErrorCode::kStaleHandle ||
+      MayRetryUnchanged(as_writer.code()))
+    return as_writer;
   ASSIGN_OR_RETURN(const auto file,
                    metadata.FetchOpenFile(pending.file, mount_.session.Current(), deadline));
   return Change(metadata, {file.attributes().uid(), ::getegid(), {}}, request);
@@ -91,6 +95,14 @@ Status IncompleteFiles::Mark(const std::vector<InodeId>& files) {
     if (MayRetryUnchanged(stored.code())) return stored;
   }
   return mount_.metadata.delegation().Flush(Deadline::After(mount_.options.timeout));
+}
+
+Status IncompleteFiles::MarkRemoved(FileWriter& file, Deadline deadline) {
+  v1::LossMark mark;
+  mark.set_generation(UINT64_MAX);
+  mark.set_token(file.tokens().For(TokenUse::kWrite));
+  const Status stored = StoreMark({file.id(), 0, mark}, deadline);
+  return MayRetryUnchanged(stored.code()) ? stored : OkStatus();
 }
 
 void IncompleteFiles::StoreMarksSoon() {
@@ -149,8 +161,11 @@ Status IncompleteFiles::SearchEntries(const Found& directory, uint64_t expected,
         files_.ReadDirectory(search.who, directory.inode, cookie, kEntriesPerMarkPage, true));
     for (const DirectoryItem& item : items) {
       if (expected == 0 || search.files.size() == LossLog::kMaxPaths) return OkStatus();
-      if (!S_ISREG(item.attributes.st_mode)) continue;
       const InodeId inode(item.attributes.st_ino);
+      if (IsInSnapshot(directory.inode) && S_ISDIR(item.attributes.st_mode) && item.name != "." &&
+          item.name != "..")
+        search.directories.push_back({inode, directory.path + item.name + "/"});
+      if (!S_ISREG(item.attributes.st_mode)) continue;
       ASSIGN_OR_RETURN(const bool is_incomplete, IsIncomplete(inode));
       if (is_incomplete) search.files.push_back({inode, directory.path + item.name});
       // A file with several links may count in another directory.
@@ -163,6 +178,7 @@ Status IncompleteFiles::SearchEntries(const Found& directory, uint64_t expected,
 }
 
 Status IncompleteFiles::SearchDirectory(const Found& directory, Search& search) {
+  if (IsInSnapshot(directory.inode)) return SearchEntries(directory, UINT64_MAX, search);
   uint64_t total = 0;
   uint64_t deeper = 0;
   for (uint64_t first = 1; first != 0;) {
@@ -184,11 +200,12 @@ Status IncompleteFiles::Run(InodeId top, Search& search) {
   if (mount_.session.cluster_version() < kSharedHostsClusterVersion) return OkStatus();
   ASSIGN_OR_RETURN(const Entry entry, files_.GetAttributes(top));
   if (entry.is_incomplete) search.files.push_back({top, ""});
-  if (!S_ISDIR(entry.attributes.st_mode) || IsInSnapshot(top)) return OkStatus();
+  if (!S_ISDIR(entry.attributes.st_mode)) return OkStatus();
   const auto usage = FetchUsage(search.who, top, v1::GetUsageRequest::NONE);
   RETURN_IF_ERROR(IgnoreUnlistable(internal::StatusOf(usage)));
   search.count = usage ? usage->total().incomplete_files() : 0;
   if (search.count > 0) search.directories.push_back({top, ""});
+  if (IsInSnapshot(top)) search.count = 0;  // That is the total of the whole snapshot.
   while (!search.directories.empty() && search.files.size() < LossLog::kMaxPaths) {
     const Found directory = std::move(search.directories.back());
     search.directories.pop_back();

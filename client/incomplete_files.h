@@ -34,6 +34,8 @@ class IncompleteFiles {
   Status Accept(const Identity& who, InodeId file);
   // Marks files that have lost no writes themselves.
   Status Mark(const std::vector<InodeId>& files);
+  // Marks its copy in the trash, if there is one.
+  Status MarkRemoved(FileWriter& file, Deadline deadline);
 
  private:
   struct Found {

@@ -14,33 +14,36 @@ constexpr Duration kLongestHoldAfterKill = std::chrono::seconds(10);
 void InterruptedJobs::OnNewLeader() {
   write_back_.SyncClosedSoon();
   const absl::MutexLock lock(&mu_);
-  hold_until_ = SystemClock().Now() + kLongestHoldAfterOutage;
+  last_outage_ = SystemClock().Now();
 }
 
-bool InterruptedJobs::FollowsOutage() {
-  if (!mount_.cache.IsRenewed()) hold_until_ = SystemClock().Now() + kLongestHoldAfterOutage;
-  return SystemClock().Now() < hold_until_;
+bool InterruptedJobs::SpansOutage(const Job& job) {
+  const BootTime now = SystemClock().Now();
+  if (!mount_.cache.IsRenewed()) last_outage_ = now;
+  return job.began <= last_outage_ && now < last_outage_ + kLongestHoldAfterOutage;
 }
 
 void InterruptedJobs::ForgetExpired() {
-  if (jobs_.empty() || FollowsOutage()) return;
-  std::erase_if(
-      jobs_, [now = SystemClock().Now()](const auto& job) { return job.second.hold_until < now; });
+  const BootTime now = SystemClock().Now();
+  for (auto job = jobs_.begin(); job != jobs_.end();)
+    job = job->second.hold_until < now && !SpansOutage(job->second) ? jobs_.erase(job)
+                                                                    : std::next(job);
 }
 
-void InterruptedJobs::Add(InodeId subject, const std::vector<InodeId>& files) {
+void InterruptedJobs::Add(InodeId subject, const std::vector<InodeId>& files, BootTime began) {
   if (files.empty()) return;
   write_back_.SyncSoon(files);
   const absl::MutexLock lock(&mu_);
   ForgetExpired();
   Job& job = jobs_[subject];
+  if (job.files.empty() || began < job.began) job.began = began;
   job.hold_until = SystemClock().Now() + kLongestHoldAfterKill;
   job.files.insert(files.begin(), files.end());
 }
 
 bool InterruptedJobs::HoldsLockOf(InodeId file) {
   const absl::MutexLock lock(&mu_);
-  return jobs_.contains(file) && FollowsOutage() && HasUncheckedFiles(file);
+  return jobs_.contains(file) && SpansOutage(jobs_.at(file)) && HasUncheckedFiles(file);
 }
 
 bool InterruptedJobs::HoldsJob(InodeId file, Duration waited) {

@@ -22,18 +22,19 @@ class InterruptedJobs {
   void OnNewLeader();
   // A job has ended without syncing these files. `subject` is its lock file, or its file in a
   // queue.
-  void Add(InodeId subject, const std::vector<InodeId>& files);
+  void Add(InodeId subject, const std::vector<InodeId>& files, BootTime began);
   bool HoldsLockOf(InodeId file);
   // A job of a queue is also held for some seconds without an outage, as when its worker is killed.
   bool HoldsJob(InodeId file, Duration waited);
 
  private:
   struct Job {
+    BootTime began{};
     BootTime hold_until{};
     absl::flat_hash_set<InodeId> files;
   };
 
-  bool FollowsOutage() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool SpansOutage(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasUncheckedFiles(InodeId subject) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ForgetExpired() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -41,7 +42,7 @@ class InterruptedJobs {
   WriteBack& write_back_;
   IncompleteFiles& incomplete_;
   absl::Mutex mu_;
-  BootTime hold_until_ ABSL_GUARDED_BY(mu_){};
+  BootTime last_outage_ ABSL_GUARDED_BY(mu_){};
   std::map<InodeId, Job> jobs_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -1,9 +1,12 @@
 #include "client/power_loss_check.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include "common/await.h"
+#include "common/retry.h"
 
 namespace cairn::client {
 namespace {
@@ -18,7 +21,14 @@ void PowerLossCheck::OnListenReply(const v1::ListenResponse& response) {
   const uint64_t count = response.power_losses();
   if (count != checked_here_ && !is_checking_.exchange(true)) {
     pool_.Submit([this, count] {
-      if (MarkDamagedFiles().ok()) checked_here_ = count;
+      if (MarkDamagedFiles().ok() && MarkRemovedFiles().ok()) checked_here_ = count;
+      is_checking_ = false;
+    });
+  }
+  const Duration age = mount_.options.buffers.unsynced_age;
+  if (auto old = unsynced_.ListRemoved(age); !old.empty() && !is_checking_.exchange(true)) {
+    pool_.Submit([this, old = std::move(old)] {
+      ExpireRemovedFiles(old);
       is_checking_ = false;
     });
   }
@@ -51,6 +61,40 @@ Status PowerLossCheck::MarkDamagedFiles() {
   const Status synced = write_back_.SyncFiles(files, step());
   RETURN_IF_ERROR(incomplete_.StoreMarks(step()));
   return std::ranges::all_of(files, is_intact) ? OkStatus() : synced;
+}
+
+Status PowerLossCheck::MarkRemovedFiles() {
+  const std::vector<FileWriterPtr> files = unsynced_.ListRemoved();
+  if (files.empty()) return OkStatus();
+  const Deadline deadline = Deadline::After(kPowerCheckStepTimeout);
+  Status status = map_.Refresh(SystemClock().Now(), files.front()->layout(), deadline);
+  std::vector<FileWriterPtr> marked;
+  for (const FileWriterPtr& file : files) {
+    if (!status.ok() || !IsDamaged(*file)) continue;
+    status = incomplete_.MarkRemoved(*file, deadline);
+    if (status.ok()) marked.push_back(file);
+  }
+  unsynced_.ForgetRemoved(std::move(marked));
+  return status;
+}
+
+// Their disks have flushed them by now, unless they are down. One sync per disk finds that out.
+void PowerLossCheck::ExpireRemovedFiles(std::vector<FileWriterPtr> files) {
+  const Deadline deadline = Deadline::After(kPowerCheckStepTimeout);
+  std::map<ServerId, bool> is_down;
+  std::erase_if(files, [&](const FileWriterPtr& file) {
+    const UnsyncedChunks chunks = file->Unsynced();
+    if (!chunks.HasOwnWrites() || file->HasHandles()) return false;
+    const auto route =
+        map_.Get(file->layout(), static_cast<uint32_t>(chunks.runs().begin()->first));
+    if (!route) return IsTransient(route.error().code());
+    const auto [disk, is_first] = is_down.try_emplace(route->server);
+    if (is_first)
+      disk->second =
+          IsTransient(mount_.chunks.Sync(*file, chunks, deadline.Left(), deadline).status.code());
+    return disk->second || (IsDamaged(*file) && !incomplete_.MarkRemoved(*file, deadline).ok());
+  });
+  unsynced_.ForgetRemoved(std::move(files));
 }
 
 // A read or sync succeeds only in the group's current epoch, so the map has the losses before it.

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <vector>
 
 #include "absl/synchronization/mutex.h"
 #include "client/incomplete_files.h"
@@ -16,9 +17,13 @@ namespace cairn::client {
 // The counts are as in ListenResponse. Thread-safe.
 class PowerLossCheck {
  public:
-  PowerLossCheck(ClusterMapCache& map, UnsyncedFiles& unsynced, WriteBack& write_back,
-                 IncompleteFiles& incomplete)
-      : map_(map), unsynced_(unsynced), write_back_(write_back), incomplete_(incomplete) {}
+  PowerLossCheck(const MountParts& mount, ClusterMapCache& map, UnsyncedFiles& unsynced,
+                 WriteBack& write_back, IncompleteFiles& incomplete)
+      : mount_(mount),
+        map_(map),
+        unsynced_(unsynced),
+        write_back_(write_back),
+        incomplete_(incomplete) {}
   void Stop() { pool_.Stop(); }
 
   // Does not block.
@@ -32,7 +37,10 @@ class PowerLossCheck {
  private:
   bool IsDamaged(const FileWriter& writer) const;
   Status MarkDamagedFiles();
+  Status MarkRemovedFiles();
+  void ExpireRemovedFiles(std::vector<FileWriterPtr> files);
 
+  const MountParts& mount_;
   ClusterMapCache& map_;
   UnsyncedFiles& unsynced_;
   WriteBack& write_back_;

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace cairn::client {
@@ -51,6 +52,39 @@ void UnsyncedFiles::OnSynced(const File& file) {
 void UnsyncedFiles::Forget(InodeId inode) {
   absl::MutexLock lock(&mu_);
   if (const auto listed = files_.find(inode); listed != files_.end()) Erase(listed);
+}
+
+void UnsyncedFiles::OnUnlinked(InodeId inode, FileWriter* active) {
+  constexpr size_t kMaxRemovedFiles = 8192;
+  absl::MutexLock lock(&mu_);
+  FileWriterPtr writer = active == nullptr ? nullptr : active->Shared();
+  if (const auto listed = files_.find(inode); listed != files_.end()) {
+    writer = listed->second.writer;
+    Erase(listed);
+  }
+  if (writer == nullptr) return;
+  const bool will_write_chunks = !writer->IsClean() && writer->Size() > kMaxInlineBytes;
+  if (!will_write_chunks && !writer->Unsynced().HasOwnWrites()) return;
+  removed_.emplace_back(SystemClock().Now(), std::move(writer));
+  if (removed_.size() > kMaxRemovedFiles) removed_.pop_front();
+}
+
+std::vector<FileWriterPtr> UnsyncedFiles::ListRemoved(Duration min_age) const {
+  absl::MutexLock lock(&mu_);
+  const BootTime now = SystemClock().Now();
+  std::vector<FileWriterPtr> files;
+  for (const auto& [time, file] : removed_) {
+    if (now - time < min_age) break;
+    files.push_back(file);
+  }
+  return files;
+}
+
+void UnsyncedFiles::ForgetRemoved(std::vector<FileWriterPtr> files) {
+  std::ranges::sort(files);
+  absl::MutexLock lock(&mu_);
+  std::erase_if(removed_,
+                [&](const auto& each) { return std::ranges::binary_search(files, each.second); });
 }
 
 void UnsyncedFiles::Erase(Files::iterator file) {

@@ -3,8 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -51,6 +53,11 @@ class UnsyncedFiles {
   // Removes the file, unless it was written and closed again since it was listed as `file`.
   void OnSynced(const File& file);
   void Forget(InodeId inode);
+  // A removed file needs no sync, but a power loss can damage its copy in the trash. So the newest
+  // ones are kept apart. `active` is null unless FileTable has the file.
+  void OnUnlinked(InodeId inode, FileWriter* active);
+  std::vector<FileWriterPtr> ListRemoved(Duration min_age = {}) const;
+  void ForgetRemoved(std::vector<FileWriterPtr> files);
 
   std::vector<File> All(const FileFilter& filter = EveryFile) const;
   std::vector<File> Below(InodeId directory) const;
@@ -66,6 +73,7 @@ class UnsyncedFiles {
   const std::function<void(size_t)> on_added_;
   mutable absl::Mutex mu_;
   Files files_ ABSL_GUARDED_BY(mu_);  // KnownNames has marked exactly these.
+  std::deque<std::pair<BootTime, FileWriterPtr>> removed_ ABSL_GUARDED_BY(mu_);  // Oldest first.
 };
 
 }  // namespace cairn::client

@@ -1,4 +1,5 @@
 // Answers the MountCalls of programs (common/mount_request.h).
+#include <algorithm>
 #include <cstddef>
 #include <cstring>
 #include <memory>
@@ -105,6 +106,10 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
                           .may_change = calls->may_change && call.name[0] == '\0',
                           .find_barriers = [&] { return covered().map(&CoveredInodes::barriers); },
                           .find_hidden = [&] { return covered().map(&CoveredInodes::hidden); }};
+  if (call.method == v1::FILES_CREATE_SNAPSHOT) {
+    ScopesOf(request).BeforeSnapshot({KernelLink::CallingThread(), KernelLink::CallingUser()},
+                                     std::min(context.timeout, kLongestWriteBack));
+  }
   context.files.CallFiles(*who, origin, call.method, *whole, done);
 }
 

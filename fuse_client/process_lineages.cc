@@ -51,7 +51,6 @@ std::shared_ptr<const Lineage> ProcessLineages::Find(uint32_t thread) {
     const std::optional<ProcessIds> ids = read_process_(at);
     if (!ids) break;
     if (processes.empty()) lineage->group = ids->group;
-    if (processes.empty()) lineage->session = ids->session;
     processes.push_back(ids->process);
     if (ids->is_container_shim) lineage->starters = FindContainerStarters();
     at = ids->parent;

@@ -19,7 +19,6 @@ using ProcessReader = std::function<std::optional<ProcessIds>(uint32_t thread)>;
 struct Lineage {
   std::vector<uint32_t> processes;  // The thread's own, and its ancestors.
   uint32_t group = 0;
-  uint32_t session = 0;
   bool is_complete = false;
   std::shared_ptr<const Lineage> starters;  // Of a container: those that may have started it.
   BootTime read{};

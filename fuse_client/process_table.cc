@@ -61,7 +61,6 @@ std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
   const ProcessIds ids{.process = static_cast<uint32_t>(NumberIn(status, "Tgid", 10)),
                        .parent = static_cast<uint32_t>(NumberIn(status, "PPid", 10)),
                        .group = static_cast<uint32_t>(NumberIn(status, "NSpgid", 10)),
-                       .session = static_cast<uint32_t>(NumberIn(status, "NSsid", 10)),
                        .is_container_shim = status.starts_with("Name:\tcontainerd-shim")};
   return ids.process == 0 ? std::nullopt : std::optional(ids);
 }

@@ -17,7 +17,6 @@ struct ProcessIds {
   uint32_t process = 0;
   uint32_t parent = 0;  // It is 0 for the first process of the namespace.
   uint32_t group = 0;
-  uint32_t session = 0;
   bool is_container_shim = false;  // It is the parent of a container that a daemon has started.
 };
 

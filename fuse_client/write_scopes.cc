@@ -67,7 +67,6 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
               .job = job,
               .earlier = std::make_shared<EarlierOutputs>(files_, owner.uid, job)};
   if (!job.adopts_orphans) {
-    scope.session = lineage->session;
     scope.older_processes = ListChildrenOfInit();
     scope.older_processes.insert(scope.older_processes.end(), lineage->processes.begin(),
                                  lineage->processes.end());
@@ -90,7 +89,7 @@ bool WriteScopes::Scope::MayHaveOrphaned(const Lineage& lineage) const {
   const std::vector<uint32_t>& chain = lineage.processes;
   if (job.adopts_orphans) return false;
   if (lineage.group == group && group != 0 && std::ranges::count(chain, group) == 0) return true;
-  return lineage.session == session && chain.size() >= 2 && chain.back() == 1 &&
+  return chain.size() >= 2 && chain.back() == 1 &&
          std::ranges::count(older_processes, chain[chain.size() - 2]) == 0;
 }
 
@@ -207,7 +206,7 @@ void WriteScopes::End(uint64_t handle) {
   const Scope& scope = ended.mapped();
   if (scope.is_synced) return;
   const std::vector<InodeId> unconfirmed = files_.ListUnconfirmed(scope.Collect());
-  files_.OnJobInterrupted(scope.job.subject, unconfirmed);
+  files_.OnJobInterrupted(scope.job.subject, unconfirmed, scope.began);
   scope.earlier->Finish(scope.files_written);
   const std::string history = scope.earlier->Describe(unconfirmed);
   if (!unconfirmed.empty() && scope.job.store_history) scope.job.store_history(history);

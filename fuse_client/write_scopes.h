@@ -72,6 +72,8 @@ class WriteScopes {
   }
   // The leader has copied a tree for the caller. `check` is called only for a job's process.
   void OnCloned(Actor caller, absl::FunctionRef<Result<LostFiles>()> check);
+  // A snapshot keeps what the job has written, even if the job removes it next.
+  void BeforeSnapshot(Actor caller, Duration timeout);
   // Mapped pages name no process, so they count for all that may have the mapping.
   void OnOpenedMappable(uint64_t handle, Actor opener, InodeId file);
   void OnPageWritten(InodeId file);
@@ -103,7 +105,7 @@ class WriteScopes {
     bool is_synced = false;
     uint64_t files_written = 0;
     std::shared_ptr<EarlierOutputs> earlier{};
-    uint32_t session = 0;
+    BootTime began = SystemClock().Now();
     std::vector<uint32_t>
         older_processes{};  // Its ancestors, and the earlier children of process 1.
 
@@ -127,7 +129,8 @@ class WriteScopes {
   std::vector<uint64_t> FindScopesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
   std::vector<std::shared_ptr<EarlierOutputs>> FindRetriesOf(Actor actor, bool or_first = false)
       ABSL_LOCKS_EXCLUDED(mu_);
-  void OnLossRead(uint64_t handle, const Result<LostFiles>& lost) ABSL_LOCKS_EXCLUDED(mu_);
+  void OnLossUsed(uint64_t handle, const Result<LostFiles>& lost, bool was_read)
+      ABSL_LOCKS_EXCLUDED(mu_);
   // Returns the new files that may have been computed from lost bytes.
   std::vector<InodeId> FindDerived(uint64_t handle) ABSL_LOCKS_EXCLUDED(mu_);
 

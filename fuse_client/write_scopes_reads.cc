@@ -57,22 +57,32 @@ void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::Fi
   if (last_earlier_losses.empty()) return;
   for (const uint64_t handle : FindScopesOf(reader)) {
     if (last_earlier_losses.contains(handle))
-      OnLossRead(handle, files_.CheckReadBack(range, is_copy, last_earlier_losses[handle]));
+      OnLossUsed(handle, files_.CheckReadBack(range, is_copy, last_earlier_losses[handle]),
+                 /*was_read=*/true);
   }
 }
 
 void WriteScopes::OnCloned(Actor caller, absl::FunctionRef<Result<LostFiles>()> check) {
   if (!has_scopes_) return;
-  for (const uint64_t handle : FindScopesOf(caller)) OnLossRead(handle, check());
+  for (const uint64_t handle : FindScopesOf(caller))
+    OnLossUsed(handle, check(), /*was_read=*/false);
 }
 
-void WriteScopes::OnLossRead(uint64_t handle, const Result<LostFiles>& lost) {
+void WriteScopes::BeforeSnapshot(Actor caller, Duration timeout) {
+  if (!has_scopes_) return;
+  for (const uint64_t handle : FindScopesOf(caller)) {
+    if (const std::optional<WrittenFiles> written = Collect(handle))
+      OnLossUsed(handle, files_.SyncWritten(*written, timeout), /*was_read=*/false);
+  }
+}
+
+void WriteScopes::OnLossUsed(uint64_t handle, const Result<LostFiles>& lost, bool was_read) {
   if (lost ? lost->count == 0 : lost.error().code() == ErrorCode::kCancelled) return;
   const absl::MutexLock lock(&mu_);
   const auto scope = scopes_.find(handle);
   if (scope == scopes_.end()) return;
   scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
-  if (!lost) return;  // A check without an answer fails the job, but justifies no mark.
+  if (!lost || !was_read) return;  // The job fails, but its other files need no mark.
   scope->second.has_read_lost_bytes = true;
   scope->second.last_good_write = std::min<uint64_t>(scope->second.last_good_write, writes_);
 }

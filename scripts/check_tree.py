@@ -217,6 +217,7 @@ COVERED_BY = {
     "client/file_state.cc": "tests/client/cache/leases_test.cc",
     "client/file_table.cc": "tests/client/file_system_test.cc",
     "client/moved_files.cc": "tests/client/write_back_test.cc",
+    "chunkserver/replication/write/fence_sync.cc": "tests/cluster/users/unsynced_copies_test.py",
     "client/power_loss_check.cc": "tests/cluster/users/damaged_inputs_test.py",
     "fuse_client/write_scopes_reads.cc": "tests/cluster/users/damaged_inputs_test.py",
     "client/selective_sync.cc": "tests/client/write_back_test.cc",

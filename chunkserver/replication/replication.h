@@ -14,6 +14,7 @@
 #include "chunkserver/replication/recovery/recovery_scheduler.h"
 #include "chunkserver/replication/recovery/surplus_chunks.h"
 #include "chunkserver/replication/write/era_sync.h"
+#include "chunkserver/replication/write/fence_sync.h"
 #include "chunkserver/replication/write/fold_path.h"
 #include "chunkserver/replication/write/removal_path.h"
 #include "chunkserver/replication/write/replica_write_path.h"
@@ -53,6 +54,7 @@ class Replication {
   const ReplicationParts& parts() { return parts_; }
   BlockRepair& repair() { return repair_; }
   EraSync& era_sync() { return era_sync_; }
+  FenceSync& fence_sync() { return fence_sync_; }
   // They may be changed only while no group peers or is backfilled.
   PeeringLimits& peering_limits() { return peering_limits_; }
 
@@ -83,6 +85,7 @@ class Replication {
   RemovalPath removals_{parts_, repair_};
   FoldPath folds_{parts_, repair_, reads_, writes_, syncs_};
   EraSync era_sync_{parts_};
+  FenceSync fence_sync_{parts_};
   RecoveryHandlers recovery_{parts_, repair_};
   RecoveryScheduler scheduler_{parts_, repair_, forwarder_, peering_limits_};
   SurplusChunks surplus_{parts_};

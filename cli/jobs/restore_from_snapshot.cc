@@ -1,5 +1,6 @@
 // `cairn snapshot restore` (docs/operations/clones.md).
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -20,6 +21,7 @@
 #include "cli/jobs/restored_journals.h"
 #include "cli/jobs/working_directories.h"
 #include "common/hash.h"
+#include "common/mount_request.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
 #include "permissions/wider_access.h"
@@ -273,6 +275,7 @@ Result<ExitCode> RestoreWithJournals(const MountCaller& mount, const v1::CloneRe
                   CauseOfJob(status.code(), status.message()));
   }
   Result<ExitCode> code = RunCloneRequest(mount, request, options, console);
+  if (code) ::lgetxattr(request.shown_source().c_str(), kClonedAttribute, nullptr, 0);
   if (!code && (suffixes.empty() || !MayStillSucceed(code.error()))) return code;
   std::move(remove_staged).Cancel();
   if (!code) {

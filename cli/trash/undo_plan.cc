@@ -256,7 +256,7 @@ class UndoPlanner {
       plan_.notes[item.path()] =
           "a mount still has the removed file open: any program that uses it must reopen it";
     }
-    if (item.is_incomplete()) {
+    if (item.is_incomplete() && !item.has_lost_writes()) {
       plan_.notes[item.path()] =
           "it was already incomplete when it was removed: it had lost writes";
     }

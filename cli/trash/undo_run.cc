@@ -1,5 +1,6 @@
 #include "cli/trash/undo_run.h"
 
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -12,6 +13,7 @@
 #include "cli/trash/removed_parents.h"
 #include "cli/trash/trash_text.h"
 #include "common/hash.h"
+#include "common/mount_request.h"
 #include "common/printable.h"
 
 namespace cairn {
@@ -53,6 +55,14 @@ Status CheckMayCreate(const std::filesystem::path& target) {
   const std::string directory = target.parent_path().string();
   if (::access(directory.c_str(), W_OK) == 0 || errno == ENOENT) return OkStatus();
   return Status::FromErrno(errno, Printable(directory));
+}
+
+// A job that restores an incomplete file fails, like one that clones it.
+void ReportAsJobOutput(const UndoScope& scope, const UndoStep& step) {
+  for (const v1::TrashItem* item : step.items) {
+    if (item->is_incomplete() || (item == step.items.front() && !step.request.is_merge()))
+      ::lgetxattr(scope.TargetOf(item->path()).c_str(), kClonedAttribute, nullptr, 0);
+  }
 }
 
 void PrintNotes(const UndoScope& scope, const std::map<std::string, std::string>& notes,
@@ -152,6 +162,7 @@ Status UndoRun::RunStep(const UndoScope& scope, const UndoStep& step, bool waits
   RETURN_IF_ERROR(FollowJob(mount, job, {.no_wait = !waits, .json = options_.json}, console_));
   if (job.lost_files() > 0) missing_[scope.SourceOf(step.path)] = LostFilesText(job);
   job.has_ended() ? CheckResult(scope, step, job) : NoteWrittenFiles(scope, step);
+  ReportAsJobOutput(scope, step);
   return OkStatus();
 }
 

@@ -4,6 +4,7 @@
 #include "namespace/operations/file_cuts.h"
 #include "namespace/operations/operations.h"
 #include "namespace/operations/xattrs.h"
+#include "namespace/rows/schema.h"
 #include "namespace/times.h"
 #include "permissions/access.h"
 #include "permissions/acl.h"
@@ -140,17 +141,35 @@ Status SetIncomplete(const v1::Command& command, v1::InodeRecord& inode, Metadat
   return OkStatus();
 }
 
+// Returns false if the trash does not have the file's contents.
+Result<bool> MarkInTrash(const v1::SetAttributesRequest& request, MetadataTransaction& txn) {
+  if (!request.has_mark_incomplete() || txn.state().cluster_version() < kSharedHostsClusterVersion)
+    return false;
+  const std::string key = schema::TrashedInodeKey(InodeId(request.inode()));
+  ASSIGN_OR_RETURN(auto kept, LoadRow<v1::TrashedInode>(txn, key));
+  if (!kept || !IsRegularFile(kept->inode())) return false;
+  v1::InodeRecord& file = *kept->mutable_inode();
+  if (!IsOwner(file.attributes(), request.caller()) && !request.by_open_handle()) return false;
+  if (IsRewrittenSince(request.mark_incomplete(), file)) return true;
+  file.set_has_lost_writes(true);
+  file.mutable_attributes()->set_is_incomplete(true);
+  txn.Put(key, *kept);
+  return true;
+}
+
 }  // namespace
 
 Result<v1::Outcome> SetAttributes(const v1::Command& command, MetadataTransaction& txn) {
   const v1::SetAttributesRequest& request = command.set_attributes();
+  v1::Outcome outcome;
+  outcome.set_inode(request.inode());
+  ASSIGN_OR_RETURN(const bool is_in_trash, MarkInTrash(request, txn));
+  if (is_in_trash) return outcome;
   ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadInode(txn, InodeId(request.inode())));
   RETURN_IF_ERROR(CheckMode(request, inode));
   RETURN_IF_ERROR(CheckOwnership(request, inode));
   RETURN_IF_ERROR(CheckTimes(request, inode));
   RETURN_IF_ERROR(CheckSize(request, inode));
-  v1::Outcome outcome;
-  outcome.set_inode(request.inode());
   if ((request.has_mark_incomplete() || request.accept_incomplete()) &&
       txn.state().cluster_version() >= kSharedHostsClusterVersion) {
     RETURN_IF_ERROR(SetIncomplete(command, inode, txn));

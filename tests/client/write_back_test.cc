@@ -308,7 +308,7 @@ TEST_F(WriteBackTest, ADroppedWriteMarksItsFileUntilThatIsRewritten) {
 TEST_F(WriteBackTest, TheFilesOfAnInterruptedJobAreSyncedAtOnce) {
   const InodeId other = Copy(kRootInode, "other");
   const InodeId output = Copy(kRootInode, "output");
-  mount_->OnJobInterrupted(kRootInode, {output});
+  mount_->OnJobInterrupted(kRootInode, {output}, SystemClock().Now());
   EXPECT_TRUE(Within(kPatience, [&] { return IsOnDisk(output); }));
   EXPECT_FALSE(IsOnDisk(other));
 }

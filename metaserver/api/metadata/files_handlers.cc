@@ -37,6 +37,13 @@ Result<v1::GetUsageResponse> ReadUsageOfSnapshot(const ReadView& view,
   const InodeId inode(request.inode());
   ASSIGN_OR_RETURN(const v1::InodeRecord top, LoadDirectory(view, inode));
   RETURN_IF_ERROR(CheckAccess(top.attributes(), request.caller(), kMayRead | kMayExecute));
+  v1::GetUsageResponse response;
+  if (request.finds_linked_incomplete()) {  // The mount searches the tree unless this is 0.
+    ASSIGN_OR_RETURN(const auto snapshot, FindSnapshotOfSlot(view, SlotOf(inode)));
+    if (snapshot)
+      response.mutable_total()->set_incomplete_files(snapshot->sums().incomplete_files());
+    return response;
+  }
   const bool has_owners = request.parts() != v1::GetUsageRequest::NONE &&
                           request.parts() != v1::GetUsageRequest::SUBDIRECTORIES;
   if (SlotOf(InodeId(top.parent())) != kListingSlot || has_owners) {
@@ -44,7 +51,6 @@ Result<v1::GetUsageResponse> ReadUsageOfSnapshot(const ReadView& view,
   }
   ASSIGN_OR_RETURN(const v1::SnapshotRow snapshot,
                    LoadShownSnapshot(view, LiveInodeOf(inode), top.name()));
-  v1::GetUsageResponse response;
   *response.mutable_total() = snapshot.sums();
   return response;
 }

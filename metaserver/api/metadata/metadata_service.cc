@@ -35,6 +35,8 @@ MetadataService::MetadataService(ReplicatedState& state, SessionTable& sessions,
              authorizer_, quotas_,     proposer_,   replies_,      tokens_, orphans_,
              keeper_,     grants_,     batches_,    loss_reports_, *feed_,  *coordination_,
              *snapshots_, *tree_jobs_, user_health_} {
+  snapshots_->SetLossMarkCheck(
+      [&sessions, &groups] { return sessions.AwaitsPowerLossChecks(groups.CountPowerLosses()); });
   tasks.OnBatchApplied([this] { feed_->NoteApplied(); });
   tasks.OnStop([this] { feed_->Stop(); });
 }

@@ -9,6 +9,7 @@
 #include "metaserver/leader/jobs/tree_job_runner.h"
 #include "metaserver/leader/sessions/eras.h"
 #include "metaserver/leader/snapshots/snapshots.h"
+#include "metaserver/leader/snapshots/sync_wait.h"
 #include "metaserver/machine/jobs/trash_source.h"
 #include "metaserver/machine/jobs/tree_job_info.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
@@ -25,6 +26,7 @@ using SetTrashCall = PendingRequest<v1::SetTrashRequest, v1::SetTrashResponse>;
 using RestoreTrashCall = PendingRequest<v1::RestoreTrashRequest, v1::TreeJobInfo>;
 
 constexpr Duration kEraOfRestoreSyncsWithin = std::chrono::seconds(20);
+constexpr Duration kGroupsActivateWithin = std::chrono::seconds(2);
 
 Status CheckServesTrash(const ReadView& view) {
   ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
@@ -55,7 +57,7 @@ void ListTrashPage(const HandlerParts& parts, const ListTrashCall& call) {
   call.Finish(ReaderFor(*view, call).List(call.request(), parts.state.Now()));
 }
 
-void HandleListTrash(const HandlerParts& parts, const ListTrashCall& call) {
+void ListTrash(const HandlerParts& parts, const ListTrashCall& call) {
   const v1::ListTrashRequest& request = call.request();
   if (request.only_written()) return ListTrashPage(parts, call);
   AfterRemovalsAt(parts, call, request.below() + "/" + request.name(),
@@ -120,6 +122,11 @@ void HandleSetTrash(const HandlerParts& parts, const SetTrashCall& call) {
   if (!status.ok()) call.Fail(status);
 }
 
+void HandleListTrash(const HandlerParts& parts,
+                     const PendingRequest<v1::ListTrashRequest, v1::ListTrashResponse>& call) {
+  AfterLossMarks(parts.snapshots.parts(), [&parts, call] { ListTrash(parts, call); });
+}
+
 // Returns the job that an earlier try has started. Its entry may have left the trash since.
 std::optional<v1::TreeJobRecord> FindEarlierRestore(const ReadView& view,
                                                     const v1::RestoreTrashRequest& request) {
@@ -135,6 +142,14 @@ std::optional<v1::TreeJobRecord> FindEarlierRestore(const ReadView& view,
 
 void RestoreFromTrash(const HandlerParts& parts, const RestoreTrashCall& call, bool has_new_era);
 
+// A power loss becomes known only when the groups of the returned disks are activated.
+void RestoreAfterFlush(const HandlerParts& parts, const RestoreTrashCall& call, uint64_t era) {
+  const auto restore = [&parts, call] { RestoreFromTrash(parts, call, /*has_new_era=*/true); };
+  parts.snapshots.parts().eras->Await(
+      Eras::Stage::kSynced, era, Deadline::After(kGroupsActivateWithin),
+      [&parts, restore](const Status&) { AfterLossMarks(parts.snapshots.parts(), restore); });
+}
+
 // It does not wait for groups that are down: a restored file is as safe there as the removed one.
 void SyncEraForRestore(const HandlerParts& parts, const RestoreTrashCall& call) {
   v1::Command command;
@@ -144,10 +159,10 @@ void SyncEraForRestore(const HandlerParts& parts, const RestoreTrashCall& call) 
     if (!outcome) return call.Fail(outcome.error());
     parts.snapshots.parts().eras->Await(Eras::Stage::kFlushed, outcome->era(),
                                         Deadline::After(kEraOfRestoreSyncsWithin),
-                                        [&parts, call](const Status& synced) {
+                                        [&parts, call, era = outcome->era()](const Status& synced) {
                                           if (!synced.ok())
                                             return call.Fail(AsFinalFailure(synced));
-                                          RestoreFromTrash(parts, call, /*has_new_era=*/true);
+                                          RestoreAfterFlush(parts, call, era);
                                         });
   });
 }
@@ -173,7 +188,9 @@ void HandleRestoreTrash(const HandlerParts& parts, const RestoreTrashCall& call)
   Status serves = CheckServesTrash(*parts.state.View());
   if (parts.snapshots.parts().eras == nullptr)
     serves = {ErrorCode::kNotSupported, "there are no disks"};
-  serves.ok() ? RestoreFromTrash(parts, call, /*has_new_era=*/false) : call.Fail(serves);
+  if (!serves.ok()) return call.Fail(serves);
+  AfterLossMarks(parts.snapshots.parts(),
+                 [&parts, call] { RestoreFromTrash(parts, call, /*has_new_era=*/false); });
 }
 
 }  // namespace

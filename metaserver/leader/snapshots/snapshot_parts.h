@@ -1,6 +1,8 @@
 // What the leader's side of snapshots works with. The class Snapshots owns or outlives all of it.
 #pragma once
 
+#include <functional>
+
 #include "metaserver/leader/proposals/proposer.h"
 #include "metaserver/leader/sessions/cluster_view.h"
 #include "metaserver/leader/sessions/eras.h"
@@ -29,6 +31,8 @@ struct SnapshotParts {
   const ClusterSpace& space;
   TaskLoop& loop;
   Eras* eras = nullptr;
+  // Whether mounts are still marking the files that a power loss has damaged (decision 0062).
+  std::function<bool()> awaits_loss_marks = [] { return false; };
 };
 
 }  // namespace cairn

@@ -83,11 +83,14 @@ void SnapshotTaker::Pause(const AttemptPtr& attempt) {
   attempt->quiet = {};
   const auto take = [this, attempt](Result<QuietScope> quiet) {
     if (!quiet) return End(attempt, Fail(quiet.error()));
+    if (parts_.awaits_loss_marks()) return Pause(attempt);
     attempt->quiet = *std::move(quiet);
     quiet_.push_back(attempt);
     parts_.loop.Post([this] { ProposeQuietOnes(); });
   };
-  PauseWriters(parts_, {InodeId(attempt->row.directory())}, kPausePatience, take);
+  AfterLossMarks(parts_, [this, attempt, take] {
+    PauseWriters(parts_, {InodeId(attempt->row.directory())}, kPausePatience, take);
+  });
 }
 
 std::string SnapshotTaker::FreeName(InodeId directory) const {

@@ -24,6 +24,7 @@ class Snapshots {
   // These two need the disks, and are set before the servers start.
   void SetEras(Eras* eras) { parts_.eras = eras; }
   void SetRemovalMeter(RemovalMeter* meter) { meter_ = meter; }
+  void SetLossMarkCheck(const std::function<bool()>& check) { parts_.awaits_loss_marks = check; }
 
   const SnapshotParts& parts() const { return parts_; }
   TaskLoop& loop() { return loop_; }

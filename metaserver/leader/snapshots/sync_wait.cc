@@ -92,4 +92,9 @@ void AwaitTreeSynced(const SnapshotParts& parts, const SyncedTree& tree, Deadlin
                     });
 }
 
+void AfterLossMarks(const SnapshotParts& parts, const std::function<void()>& next) {
+  if (parts.LeadingTerm() == Term() || !parts.awaits_loss_marks()) return next();
+  parts.loop.RunAfter(kUnsyncedGroupPoll, [&parts, next] { AfterLossMarks(parts, next); });
+}
+
 }  // namespace cairn

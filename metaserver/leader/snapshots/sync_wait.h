@@ -19,4 +19,8 @@ struct SyncedTree {
 void AwaitTreeSynced(const SnapshotParts& parts, const SyncedTree& tree, Deadline deadline,
                      std::function<void(const Status&)> done);
 
+// Runs `next` when the files that a power loss has damaged are marked, so that copies inherit the
+// marks. That is at once on this thread, or later on the task loop.
+void AfterLossMarks(const SnapshotParts& parts, const std::function<void()>& next);
+
 }  // namespace cairn

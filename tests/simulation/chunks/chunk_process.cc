@@ -180,9 +180,7 @@ std::optional<v1::HeartbeatRequest> ChunkProcess::Vitals() {
   const Result<DiskSpace> space = store_->Space();
   if (!space.has_value() && space.error().code() == ErrorCode::kDiskFailed) return std::nullopt;
   *vitals.mutable_scrub() = scrubber_->Progress();
-  FenceList& fences = replication_->parts().fences;
-  vitals.set_fences_known(fences.known());
-  vitals.set_fences_finished(fences.Finished());
+  replication_->fence_sync().AddTo(vitals);
   replication_->era_sync().AddTo(vitals);
   vitals.set_token_key_known(gate_->key_known());
   const Time hung_for = world_.now() - hung_since_;

@@ -1,0 +1,88 @@
+"""Unsynced data that outlives its file or its mount is flushed or marked (decision 0062)."""
+
+import contextlib
+import os
+import signal
+
+from harness import main
+from mounts.accepted_writes_test import extra_mount
+from recovery.power_cut_test import booted_machine
+from users.incomplete_files_test import host_beside_servers
+from users.job_durability_test import WRITE
+from users.shared_host import (ADA, BEN, install_for_all, refusal_of, script_as, shared_host,
+                               started_as)
+
+KEEP_WRITING = "for n in $(seq 999); do echo >&3; [ $n != 25 ] || echo; sleep 0.1; done 3>log"
+
+
+def a_retry_may_keep_the_finished_output_of_a_crashed_host():
+    with booted_machine() as machine, extra_mount(machine.cluster, "rw") as (crashing, host):
+        c = machine.cluster
+        install_for_all(c)
+        c.mount.chmod(0o777)
+        work = f"seq 50000 >out; {KEEP_WRITING}"
+        with started_as(c, ADA, f"cairn lock run lock -- sh -c '{work}'", crashing) as job:
+            job.stdout.readline()
+            os.kill(host, signal.SIGKILL)
+        script_as(c, ADA, "rm log; cairn lock run lock -- test -s out")
+        machine.cut_power([])
+        machine.boot()
+        script_as(c, ADA, "seq 50000 | cmp out")
+
+
+def snapshots_and_the_trash_hide_no_loss():
+    remove = "truncate -s 200000 out; rm out"  # The truncation sends the writes.
+    steps = [(":", "cairn snapshot create . s; rm out"),
+             (":", "cairn snapshot create . s; rm out; cairn snapshot restore out s"),
+             (":", "rm out; cairn trash restore out"),
+             (remove, "cairn trash restore out")]
+    with host_beside_servers() as (c, point, cut_power), contextlib.ExitStack() as stack:
+        script_as(c, ADA, f"""mkdir -p tree/good tree/bad; cd tree/bad; {WRITE}; cd ../..
+            seq 50000 >synced; sync synced; rm synced; {WRITE}; {remove}""", point)
+        jobs = []
+        for n, (before, after) in enumerate(steps):
+            work = f"{WRITE}; {before}; echo; cat; {after}; true"
+            jobs.append(stack.enter_context(started_as(
+                c, ADA, f"mkdir {n}; cd {n}; cairn lock run lock -- sh -c '{work}'", point)))
+            jobs[-1].stdout.readline()
+        cut_power()
+        script_as(c, ADA, "cat tree/bad/out >/dev/null; cairn snapshot create tree s")
+        errors = [job.communicate(timeout=120)[1] for job in jobs]
+        assert [job.returncode for job in jobs] == [1] * len(jobs), errors
+        assert "incomplete" in refusal_of(c, ADA, "cairn trash restore out")
+        script_as(c, ADA, "cairn trash restore synced; seq 50000 | cmp synced")
+        listed = script_as(c, ADA, "cairn sync --list-incomplete .").stdout.split()
+        assert sorted(listed) == ["./1/out", "./2/out", "./3/out", "./out",
+                                  "./tree/bad/out"], listed
+
+        for script in ("cairn txn --symlink tree/.snapshots/s current",
+                       "cairn lock run lock -- cairn clone tree/.snapshots/s/bad copy"):
+            assert "incomplete" in refusal_of(c, ADA, script)
+        script_as(c, ADA, """cairn txn --symlink tree/.snapshots/s/good current
+                             cairn lock run backup -- cairn snapshot create tree later""")
+
+
+def a_crash_under_a_lock_marks_no_file_of_another_user():
+    keep_open = "sh -c 'exec 3>{0}; sync .; echo; exec cat'"
+    with shared_host() as c, extra_mount(c, "rw") as (point, host), \
+            started_as(c, ADA, "cairn lock run lock -- " + keep_open.format("out"), point) as job:
+        job.stdout.readline()
+        with started_as(c, BEN, keep_open.format("notes"), point) as editor:
+            editor.stdout.readline()
+            os.kill(host, signal.SIGKILL)
+        listed = script_as(c, ADA, "cat out; flock lock cairn sync --list-incomplete .").stdout
+        assert listed.split() == ["./out"], listed
+
+
+def a_python_block_covers_orphans_in_a_new_session():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, """python3 -c 'import cairn, os
+with cairn.durable("."): os.system("setsid -f sh -c \\"seq 50000 >out\\" | cat")'""", point)
+        cut_power()
+        script_as(c, ADA, "cairn sync .; seq 50000 | cmp out", point)
+
+
+if __name__ == "__main__":
+    main(a_retry_may_keep_the_finished_output_of_a_crashed_host,
+         snapshots_and_the_trash_hide_no_loss, a_crash_under_a_lock_marks_no_file_of_another_user,
+         a_python_block_covers_orphans_in_a_new_session)
