@@ -38,6 +38,8 @@ class AncestorWalk {
     if (row) next_ = InodeId(row->parent());
     return row;
   }
+  // Continues through a row that is stored elsewhere, such as in the trash.
+  void UseRow(const v1::InodeRecord& row) { next_ = InodeId(row.parent()); }
 
   // Moves to the parent. Ends the walk after the root, or if the current row was not read.
   void Up() {

@@ -7,6 +7,7 @@
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/trash_rows.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
 
@@ -42,18 +43,19 @@ InodeId NumberInShownSnapshot(const ReadView& view, const LayerUser& user) {
 // Layers exist only while the books are kept, so each row has its name.
 std::string ClimbToRoot(const ReadView& view, InodeId inode, bool is_trashed) {
   std::string path;
-  while (inode != kRootInode) {
-    auto row = FindInodeRow(view, inode).value_or(std::nullopt);
+  AncestorWalk at(view, inode);
+  for (; at.id() != kRootInode; at.Up()) {
+    auto row = at.FindInode().value_or(std::nullopt);
     if (is_trashed && (!row || row->name().empty() || path.empty())) {
-      row = FindHoldingRow(view, {LayerUser::Kind::kTrash, inode}).value_or(std::nullopt);
+      row = FindHoldingRow(view, {LayerUser::Kind::kTrash, at.id()}).value_or(std::nullopt);
     }
     if (!row || row->name().empty()) break;
     const std::string name = "/" + Printable(row->name());
     if (path.size() + name.size() > kMostPathBytes) break;
     path.insert(0, name);
-    inode = InodeId(row->parent());
+    at.UseRow(*row);
   }
-  return inode == kRootInode ? path : "..." + path;
+  return at.id() == kRootInode ? path : "..." + path;
 }
 
 }  // namespace

@@ -21,6 +21,7 @@
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/parents.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -154,11 +155,10 @@ class TreeGrowth {
 
   // Returns the path below the top, or its end if it is long.
   std::string PathOf(InodeId directory, std::string path) const {
-    while (directory.value != job_.top()) {
-      const Result<v1::InodeRecord> record = LoadDirectory(txn_, directory);
+    for (AncestorWalk at(txn_, directory); at.id().value != job_.top(); at.Up()) {
+      const Result<v1::InodeRecord> record = at.LoadDirectory();
       if (!record || path.size() > kMostShownPathBytes) return Printable(path.insert(0, ".../"));
       path = fmt::format("{}/{}", record->name(), path);
-      directory = InodeId(record->parent());
     }
     return Printable(path);
   }

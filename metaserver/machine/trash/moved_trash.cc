@@ -57,14 +57,15 @@ void HideTrashOfMoved(const ReadView& view, InodeId old_parent, uint64_t last_en
 
 TrashVisibility::LastHidden TrashVisibility::FindLastHidden(InodeId directory) const {
   std::vector<std::pair<InodeId, LastHidden>> path;
-  while (known_.try_emplace(directory).second) {
-    Result<v1::InodeRecord> record = LoadDirectory(view_, directory);
-    if (!record) record = FindTrashedInode(view_, directory).value_or(v1::TrashedInode()).inode();
-    path.emplace_back(directory, LastHidden{record->trash_hidden_from_exports(),
-                                            record->trash_hidden_from_others()});
-    directory = InodeId(record->parent());
+  AncestorWalk at(view_, directory);
+  for (; at && known_.try_emplace(at.id()).second; at.Up()) {
+    Result<v1::InodeRecord> record = at.LoadDirectory();
+    if (!record) record = FindTrashedInode(view_, at.id()).value_or(v1::TrashedInode()).inode();
+    path.emplace_back(at.id(), LastHidden{record->trash_hidden_from_exports(),
+                                          record->trash_hidden_from_others()});
+    at.UseRow(*record);
   }
-  LastHidden hidden = known_[directory];
+  LastHidden hidden = known_[at.id()];
   for (auto step = path.rbegin(); step != path.rend(); ++step) {
     hidden.from_exports = std::max(hidden.from_exports, step->second.from_exports);
     hidden.from_others = std::max(hidden.from_others, step->second.from_others);

@@ -16,6 +16,7 @@
 #include "metaserver/machine/trash/open_databases.h"
 #include "metaserver/machine/trash/trash_selection.h"
 #include "namespace/names.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -195,20 +196,20 @@ const TrashReader::Place* TrashReader::FindPlace(InodeId directory) {
     bool is_open = false;
   };
   std::vector<Step> way;
-  InodeId at = directory;
-  while (places_.try_emplace(at).second) {
+  AncestorWalk at(view_, directory);
+  for (; at && places_.try_emplace(at.id()).second; at.Up()) {
     ++work_;
-    Result<v1::InodeRecord> record = LoadDirectory(view_, at);
+    Result<v1::InodeRecord> record = at.LoadDirectory();
     const bool is_live = record.has_value();
-    if (!is_live) record = FindTrashedInode(view_, at).value_or(v1::TrashedInode()).inode();
+    if (!is_live) record = FindTrashedInode(view_, at.id()).value_or(v1::TrashedInode()).inode();
     if (!IsDirectory(*record)) return nullptr;
-    const bool is_open = MayList({at, record->attributes()}) &&
-                         std::ranges::count(barriers_, at.value) == 0 &&
+    const bool is_open = MayList({at.id(), record->attributes()}) &&
+                         std::ranges::count(barriers_, at.id().value) == 0 &&
                          !(is_live && HasUnknownBarriers(barriers_));
-    way.push_back({at, record->name(), is_live, is_open});
-    at = InodeId(record->parent());
+    way.push_back({at.id(), record->name(), is_live, is_open});
+    at.UseRow(*record);
   }
-  const std::optional<Place>* place = &places_[at];
+  const std::optional<Place>* place = &places_[at.id()];
   for (auto step = way.rbegin(); step != way.rend(); ++step) {
     if (!place->has_value() || (*place)->path.size() > kLongestTrashPath) return nullptr;
     Place next{(*place)->path, step->is_live, (*place)->is_hidden || !step->is_open};
