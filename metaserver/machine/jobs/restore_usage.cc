@@ -5,6 +5,8 @@
 #include <iterator>
 #include <string>
 
+#include "metaserver/machine/jobs/directory_settings.h"
+#include "metaserver/machine/jobs/job_target.h"
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/rows/tree_job_rows.h"
 #include "metaserver/machine/snapshots/past_view.h"
@@ -110,8 +112,9 @@ std::vector<QuotaId> FindQuotasOfRestore(const ReadView& view, const v1::TreeJob
                               QuotaId::OfGroup(order.caller().gid())};
   if (const auto source = LoadInode(PastView(view), InodeId(order.inode())))
     std::ranges::copy(OwnerQuotasOf(*source), std::back_inserter(quotas));
-  if (const auto target = LoadEntry(view, directory, order.name()))
-    quotas.push_back(QuotaId::OfDirectory(InodeId(target->inode())));
+  if (const auto kept = FindDirectoriesWithSettings(view, LiveTargetOf(view, order), order)) {
+    for (const auto& [id, children] : *kept) quotas.push_back(QuotaId::OfDirectory(id));
+  }
   if (const auto above = FindQuotasAbove(view, directory))
     std::ranges::transform(*above, std::back_inserter(quotas), &QuotaAbove::quota);
   for (const v1::RestoreUsage::Owner& owner : job.usage().owners())
