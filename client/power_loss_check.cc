@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,17 @@ namespace {
 
 constexpr Duration kPowerCheckStepTimeout = std::chrono::seconds(2);  // An unmount waits for it.
 constexpr Duration kPowerCheckWait = std::chrono::seconds(40);        // The leader waits less long.
+
+// 0 stands for the groups without one.
+std::set<ServerId> FindPrimaries(const ClusterMapCache& map, const v1::Layout& layout,
+                                 const UnsyncedChunks& chunks) {
+  std::set<ServerId> primaries;
+  for (const auto& [first, run] : chunks.runs()) {
+    for (uint64_t index = first; index < run.end; ++index)
+      primaries.insert(map.Get(layout, static_cast<uint32_t>(index)).value_or(Route()).server);
+  }
+  return primaries;
+}
 
 }  // namespace
 
@@ -78,21 +90,19 @@ Status PowerLossCheck::MarkRemovedFiles() {
   return status;
 }
 
-// Their disks have flushed them by now, unless they are down. One sync per disk finds that out.
+// Their disks have flushed them by now, unless they are down. Files on the same disks share a
+// probe.
 void PowerLossCheck::ExpireRemovedFiles(std::vector<FileWriterPtr> files) {
   const Deadline deadline = Deadline::After(kPowerCheckStepTimeout);
-  std::map<ServerId, bool> is_down;
+  std::map<std::set<ServerId>, bool> is_down;
   std::erase_if(files, [&](const FileWriterPtr& file) {
     const UnsyncedChunks chunks = file->Unsynced();
     if (!chunks.HasOwnWrites() || file->HasHandles()) return false;
-    const auto route =
-        map_.Get(file->layout(), static_cast<uint32_t>(chunks.runs().begin()->first));
-    if (!route) return IsTransient(route.error().code());
-    const auto [disk, is_first] = is_down.try_emplace(route->server);
+    const auto [disks, is_first] = is_down.try_emplace(FindPrimaries(map_, file->layout(), chunks));
     if (is_first)
-      disk->second =
-          IsTransient(mount_.chunks.Sync(*file, chunks, deadline.Left(), deadline).status.code());
-    return disk->second || (IsDamaged(*file) && !incomplete_.MarkRemoved(*file, deadline).ok());
+      disks->second =
+          IsOutage(mount_.chunks.Sync(*file, chunks, deadline.Left(), deadline).status.code());
+    return disks->second || (IsDamaged(*file) && !incomplete_.MarkRemoved(*file, deadline).ok());
   });
   unsynced_.ForgetRemoved(std::move(files));
 }

@@ -107,8 +107,10 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
                           .find_barriers = [&] { return covered().map(&CoveredInodes::barriers); },
                           .find_hidden = [&] { return covered().map(&CoveredInodes::hidden); }};
   if (call.method == v1::FILES_CREATE_SNAPSHOT) {
-    ScopesOf(request).BeforeSnapshot({KernelLink::CallingThread(), KernelLink::CallingUser()},
-                                     std::min(context.timeout, kLongestWriteBack));
+    const Status synced =
+        ScopesOf(request).BeforeSnapshot({KernelLink::CallingThread(), KernelLink::CallingUser()},
+                                         std::min(context.timeout, kLongestWriteBack));
+    if (!synced.ok()) return done(Fail(synced));
   }
   context.files.CallFiles(*who, origin, call.method, *whole, done);
 }

@@ -1,6 +1,9 @@
 #include "fuse_client/process_lineages.h"
 
 #include <algorithm>
+#include <string>
+
+#include "common/proc_file.h"
 
 namespace cairn::fuse {
 namespace {
@@ -56,6 +59,8 @@ std::shared_ptr<const Lineage> ProcessLineages::Find(uint32_t thread) {
     at = ids->parent;
     lineage->is_complete = at == 0;
   }
+  if (!processes.empty())
+    lineage->cgroup = ReadProcFile("/proc/" + std::to_string(thread) + "/cgroup");
   const absl::MutexLock lock(&mu_);
   if (lineages_.size() >= kMaxCachedLineages) lineages_.clear();
   return lineages_[thread] = lineage;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -19,6 +20,7 @@ using ProcessReader = std::function<std::optional<ProcessIds>(uint32_t thread)>;
 struct Lineage {
   std::vector<uint32_t> processes;  // The thread's own, and its ancestors.
   uint32_t group = 0;
+  std::string cgroup;
   bool is_complete = false;
   std::shared_ptr<const Lineage> starters;  // Of a container: those that may have started it.
   BootTime read{};

@@ -67,6 +67,7 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
               .job = job,
               .earlier = std::make_shared<EarlierOutputs>(files_, owner.uid, job)};
   if (!job.adopts_orphans) {
+    scope.cgroup = lineage->cgroup;
     scope.older_processes = ListChildrenOfInit();
     scope.older_processes.insert(scope.older_processes.end(), lineage->processes.begin(),
                                  lineage->processes.end());
@@ -84,12 +85,12 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
 }
 
 // An orphan has lost the leader of its process group as an ancestor, or is a new child of
-// process 1.
+// process 1. The cgroup tells it from another service.
 bool WriteScopes::Scope::MayHaveOrphaned(const Lineage& lineage) const {
   const std::vector<uint32_t>& chain = lineage.processes;
   if (job.adopts_orphans) return false;
   if (lineage.group == group && group != 0 && std::ranges::count(chain, group) == 0) return true;
-  return chain.size() >= 2 && chain.back() == 1 &&
+  return lineage.cgroup == cgroup && chain.size() >= 2 && chain.back() == 1 &&
          std::ranges::count(older_processes, chain[chain.size() - 2]) == 0;
 }
 

@@ -73,7 +73,7 @@ class WriteScopes {
   // The leader has copied a tree for the caller. `check` is called only for a job's process.
   void OnCloned(Actor caller, absl::FunctionRef<Result<LostFiles>()> check);
   // A snapshot keeps what the job has written, even if the job removes it next.
-  void BeforeSnapshot(Actor caller, Duration timeout);
+  Status BeforeSnapshot(Actor caller, Duration timeout);
   // Mapped pages name no process, so they count for all that may have the mapping.
   void OnOpenedMappable(uint64_t handle, Actor opener, InodeId file);
   void OnPageWritten(InodeId file);
@@ -105,6 +105,7 @@ class WriteScopes {
     bool is_synced = false;
     uint64_t files_written = 0;
     std::shared_ptr<EarlierOutputs> earlier{};
+    std::string cgroup{};
     BootTime began = SystemClock().Now();
     std::vector<uint32_t>
         older_processes{};  // Its ancestors, and the earlier children of process 1.

@@ -68,12 +68,15 @@ void WriteScopes::OnCloned(Actor caller, absl::FunctionRef<Result<LostFiles>()> 
     OnLossUsed(handle, check(), /*was_read=*/false);
 }
 
-void WriteScopes::BeforeSnapshot(Actor caller, Duration timeout) {
-  if (!has_scopes_) return;
+Status WriteScopes::BeforeSnapshot(Actor caller, Duration timeout) {
+  if (!has_scopes_) return OkStatus();
   for (const uint64_t handle : FindScopesOf(caller)) {
-    if (const std::optional<WrittenFiles> written = Collect(handle))
-      OnLossUsed(handle, files_.SyncWritten(*written, timeout), /*was_read=*/false);
+    const std::optional<WrittenFiles> written = Collect(handle);
+    if (!written) continue;
+    ASSIGN_OR_RETURN(const LostFiles lost, files_.SyncWritten(*written, timeout));
+    OnLossUsed(handle, lost, /*was_read=*/false);
   }
+  return OkStatus();
 }
 
 void WriteScopes::OnLossUsed(uint64_t handle, const Result<LostFiles>& lost, bool was_read) {

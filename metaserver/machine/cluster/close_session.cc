@@ -1,7 +1,5 @@
-#include <sys/stat.h>
-
 #include <algorithm>
-#include <map>
+#include <optional>
 #include <vector>
 
 #include "common/cluster_version.h"
@@ -37,41 +35,31 @@ Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransact
   return written;
 }
 
-// A lock does not record its user, so the permissions of the lock file or queue stand for it.
-bool MayHaveHeldLock(uint32_t user, InodeId lock, const ReadView& view) {
-  const auto job = LoadRow<v1::JobRecord>(view, schema::JobKey(lock)).value_or(std::nullopt);
-  const auto shared = LoadInode(view, job ? InodeId(job->queue()) : lock);
-  return !shared || shared->attributes().uid() == user ||
-         (shared->attributes().mode() & (S_IWGRP | S_IWOTH)) != 0;
-}
-
 // A job holds a flock, and its retry must not take the files that it was writing for complete
 // (decision 0062). Older files are logs or databases, and queues deal with their own jobs.
 Status MarkUnfinishedOutputs(SessionId session, std::vector<InodeId> written,
                              MetadataTransaction& txn) {
   if (written.empty() || txn.state().cluster_version() < kSharedHostsClusterVersion)
     return OkStatus();
-  std::map<InodeId, int64_t> locked_since;
+  std::optional<int64_t> locked_since;
   const auto note = [&](std::string_view key, const v1::LockRecord& locks) {
     for (const v1::LockEntry& lock : locks.held()) {
       if (lock.session() != session.value) continue;
-      std::erase(written, schema::KeyInode(key));
-      if (lock.flock()) locked_since.try_emplace(schema::KeyInode(key), lock.since().seconds());
+      std::erase(written, InodeId(schema::KeyNumber(key.substr(1))));
+      if (lock.flock())
+        locked_since = std::min(locked_since.value_or(INT64_MAX), lock.since().seconds());
     }
     return true;
   };
   RETURN_IF_ERROR(ScanRows<v1::LockRecord>(txn, schema::kLockPrefix, schema::kLockPrefix, note));
-  if (locked_since.empty()) return OkStatus();
+  if (!locked_since) return OkStatus();
   for (const InodeId id : written) {
     ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
     ASSIGN_OR_RETURN(const auto job, txn.Get(schema::JobKey(id)));
     if (!inode || job || inode->is_database()) continue;
     v1::Attributes& file = *inode->mutable_attributes();
     const v1::Time& begun = file.size() == 0 ? file.change_time() : file.birth_time();
-    const auto covers_file = [&](const auto& lock) {
-      return lock.second <= begun.seconds() && MayHaveHeldLock(file.uid(), lock.first, txn);
-    };
-    if (file.links() == 0 || std::ranges::none_of(locked_since, covers_file)) continue;
+    if (file.links() == 0 || begun.seconds() < *locked_since) continue;
     file.set_is_incomplete(true);
     txn.StoreInode(*inode);
   }

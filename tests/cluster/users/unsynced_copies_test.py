@@ -62,12 +62,14 @@ def snapshots_and_the_trash_hide_no_loss():
                              cairn lock run backup -- cairn snapshot create tree later""")
 
 
-def a_crash_under_a_lock_marks_no_file_of_another_user():
-    keep_open = "sh -c 'exec 3>{0}; sync .; echo; exec cat'"
-    with shared_host() as c, extra_mount(c, "rw") as (point, host), \
-            started_as(c, ADA, "cairn lock run lock -- " + keep_open.format("out"), point) as job:
-        job.stdout.readline()
-        with started_as(c, BEN, keep_open.format("notes"), point) as editor:
+def a_crash_under_a_lock_marks_the_output_but_no_database():
+    work = "cairn lock run lock -- sh -c 'exec 3>out; sync .; echo; exec cat'"
+    database = """python3 -uc 'import sqlite3; db = sqlite3.connect("notes")
+db.execute("create table t(a)"); print(); input()'"""
+    with shared_host() as c, extra_mount(c, "rw") as (point, host), contextlib.ExitStack() as stack:
+        script_as(c, BEN, "touch lock")
+        stack.enter_context(started_as(c, ADA, work, point)).stdout.readline()
+        with started_as(c, BEN, database, point) as editor:
             editor.stdout.readline()
             os.kill(host, signal.SIGKILL)
         listed = script_as(c, ADA, "cat out; flock lock cairn sync --list-incomplete .").stdout
@@ -84,5 +86,6 @@ with cairn.durable("."): os.system("setsid -f sh -c \\"seq 50000 >out\\" | cat")
 
 if __name__ == "__main__":
     main(a_retry_may_keep_the_finished_output_of_a_crashed_host,
-         snapshots_and_the_trash_hide_no_loss, a_crash_under_a_lock_marks_no_file_of_another_user,
+         snapshots_and_the_trash_hide_no_loss,
+         a_crash_under_a_lock_marks_the_output_but_no_database,
          a_python_block_covers_orphans_in_a_new_session)
