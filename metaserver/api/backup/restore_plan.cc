@@ -19,13 +19,6 @@ bool WasWrittenInBackup(const v1::FileMap& file, uint32_t index) {
   return run != file.runs().end() && run->first() <= index;
 }
 
-uint32_t BlocksInBackup(const v1::InodeRecord& file, uint32_t index) {
-  for (const v1::SparseChunk& sparse : file.file().sparse()) {
-    if (sparse.index() == index) return sparse.blocks();
-  }
-  return BlocksInside(index, file.attributes().size(), file.file().layout().chunk_size());
-}
-
 bool WasCurrentInBackup(const v1::PlacementGroup& group, ServerId disk) {
   return std::any_of(group.activated().begin(), group.activated().end(),
                      [&](const v1::Member& member) { return member.server() == disk.value; });
@@ -66,6 +59,13 @@ std::vector<ServerId> ChooseRestoredSources(const v1::PlacementGroup& saved,
 }
 
 }  // namespace
+
+uint32_t BlocksInBackup(const v1::InodeRecord& file, uint32_t index) {
+  for (const v1::SparseChunk& sparse : file.file().sparse()) {
+    if (sparse.index() == index) return sparse.blocks();
+  }
+  return BlocksInside(index, file.attributes().size(), file.file().layout().chunk_size());
+}
 
 ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& group,
                         const ChunkCopies& copies) {

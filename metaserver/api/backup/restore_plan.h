@@ -27,6 +27,8 @@ struct ChunkVerdict {
   std::set<ServerId> keepers;  // Their copies are equal and stay; all others are set aside.
 };
 
+uint32_t BlocksInBackup(const v1::InodeRecord& file, uint32_t index);
+
 // `group` is the chunk's group as the backup has it. REQUIRES: there is a copy.
 ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& group,
                         const ChunkCopies& copies);

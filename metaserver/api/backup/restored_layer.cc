@@ -30,6 +30,20 @@ Result<std::map<InodeId, Row>> LoadSomeRows(const ReadView& view, const std::str
   return rows;
 }
 
+// Returns whether every copy still has as many blocks as one of the layer's files shows.
+Result<bool> IsWholeForAHolder(const ReadView& view, InodeId layer, const ChunkCopies& copies) {
+  uint32_t present = UINT32_MAX;
+  for (const auto& [disk, copy] : copies)
+    present = std::min(present, copy.summary().present_blocks());
+  ASSIGN_OR_RETURN(const std::vector<LayerUser> holders, FindLayerHolders(view, layer));
+  for (const LayerUser& holder : holders) {
+    ASSIGN_OR_RETURN(const std::optional<v1::InodeRecord> row, FindHoldingRow(view, holder));
+    const uint32_t shown = row ? BlocksInBackup(*row, copies.begin()->second.index()) : 0;
+    if (shown > 0 && shown <= present) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<std::optional<InodeId>> RestoredLayer::Load(const ReadView& view, InodeId from,
@@ -101,16 +115,19 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
     }
   }
   // Where the layer may have had no chunk, a fold may have linked one. That has a new stamp and its
-  // old version, which would otherwise mean a truncate.
+  // old version, which would otherwise mean a truncate. So has a chunk that was trimmed to the
+  // length of its last clone.
   v1::PlacementGroup before_any_write;
   const auto has_new_stamp = [&](const auto& copy) {
     return copy.second.summary().generation() > file_.file().generation();
   };
-  if (is_frozen() && group != nullptr && (has_base_ || !RunsHold(chunks_.runs, index)) &&
-      std::ranges::any_of(copies, has_new_stamp)) {
+  if (is_frozen() && group != nullptr && std::ranges::any_of(copies, has_new_stamp)) {
+    const bool may_be_linked = has_base_ || !RunsHold(chunks_.runs, index);
+    ASSIGN_OR_RETURN(const bool is_usable,
+                     may_be_linked ? true : IsWholeForAHolder(view, number_, copies));
     before_any_write = *group;
     before_any_write.clear_epoch();
-    group = &before_any_write;
+    if (is_usable) group = &before_any_write;
   }
   ChunkVerdict verdict = group == nullptr ? ChunkVerdict() : JudgeChunk(file_, *group, copies);
   ++verdicts_[is_rebuild && group != nullptr ? KindInRebuild(file_, *group, copies, verdict)

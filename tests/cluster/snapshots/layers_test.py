@@ -461,6 +461,24 @@ def a_restore_names_what_was_folded_or_removed_since_the_backup():
         assert_shown(c, {".": live})
 
 
+def a_clone_survives_a_restore_after_the_removal_of_its_source():
+    with hand_made_cluster(metaservers=1) as c:
+        top = make_top(c)
+        data = os.urandom(20_000)
+        write_at(top / "source", 0, data)
+        run(CAIRN, "clone", top / "source", top / "clone")
+        backup(c, "save", c.root / "saved")
+        (top / "source").unlink()
+        # Trimming changes no chunk file, so a later merge shows that it is done.
+        write_at(top / "witness", 0, data)
+        run(CAIRN, "clone", top / "witness", top / "merged")
+        write_at(top / "merged", 0, b"changed")
+        (top / "witness").unlink()
+        wait_until(lambda: len(inodes_with_chunks(c)) == 2, 60, "the layers to be merged")
+        restore_into(c, c.root / "saved", code=7)
+        assert (mount_again(c) / "top/clone").read_bytes() == data
+
+
 def inodes_with_chunks(c):
     return {int(path.name.split("-")[0], 16) for path in c.chunk_files(1)}
 
@@ -497,5 +515,6 @@ if __name__ == "__main__":
          one_damaged_index_costs_no_overwrite_and_its_salvaged_files_no_read,
          a_write_that_only_a_dead_primary_had_does_not_appear_when_that_returns,
          a_restore_brings_snapshots_back_without_what_was_written_later,
+         a_clone_survives_a_restore_after_the_removal_of_its_source,
          a_restore_names_what_was_folded_or_removed_since_the_backup,
          a_snapshot_can_be_removed_from_full_disks)
