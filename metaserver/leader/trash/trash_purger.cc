@@ -199,6 +199,7 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
     next_for_metadata_ = now + kPauseForCompaction;
     purge.set_entries(std::min<uint64_t>(entries, std::max(entries / 10, kTrashEntriesPerPurge)));
   }
+  const bool is_first_purge = last_metadata_purge_ < metadata_short_since_;
   if (purge.entries() > 0) last_metadata_purge_ = now;
   if ((is_full || drops_all) && !trash.is_suspended() && IsTrashInUse(trash)) {
     purge.set_suspend(true);
@@ -207,6 +208,7 @@ void TrashPurger::PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand:
         "the leader's disk is nearly full, so removed files bypass the trash; if this persists, "
         "the trash will be emptied");
   } else if (purge.entries() > 0) {
+    if (is_first_purge) next_event_ = BootTime();  // The forecast must not hide it.
     purge.set_event(
         "the leader's disk is filling up, so the oldest entries are purged from the trash early");
   }
