@@ -34,7 +34,6 @@ Duration TaskLoop::RunOnce() {
     mu_.Lock();
   }
   is_running_ = false;
-  task_.SetBacklog(tasks_.size());
   if (tasks_.empty()) return kUntilWoken;
   return std::clamp(tasks_.begin()->first - clock_.Now(), Duration::zero(), kUntilWoken);
 }

@@ -21,6 +21,8 @@ class TaskLoop {
   // Tasks that are due at the same time run in the order in which they came.
   void Post(Task task) { RunAfter(Duration::zero(), std::move(task)); }
   void RunAfter(Duration delay, Task task);
+  void SetBacklog(uint64_t backlog) { task_.SetBacklog(backlog); }
+  void NoteError(const Status& error) { task_.NoteError(error); }
 
   // Runs what is due, and returns the time until there is more.
   Duration RunOnce();

@@ -40,10 +40,19 @@ void ScheduledTask::NoteProgress() {
   if (status_.last_progress) status_.last_progress = clock_.Now();
 }
 
+void ScheduledTask::NoteError(const Status& error) {
+  if (error.code() == ErrorCode::kNotLeader) return;
+  absl::MutexLock lock(&mu_);
+  ++status_.errors;
+  noted_error_ = error;
+  noted_until_ = clock_.Now() + std::chrono::minutes(1);
+}
+
 TaskStatus ScheduledTask::status() const {
   absl::MutexLock lock(&mu_);
   TaskStatus copy = status_;
   copy.backlog = backlog_;
+  if (copy.last_error.ok() && clock_.Now() < noted_until_) copy.last_error = noted_error_;
   return copy;
 }
 
@@ -73,7 +82,7 @@ void ScheduledTask::RecordRun(BootTime began, const Status& result) {
 
 void ScheduledTask::ClearStatus() {
   backlog_ = 0;
-  status_.last_error = OkStatus();
+  status_.last_error = noted_error_ = OkStatus();
   status_.failing_since.reset();
 }
 

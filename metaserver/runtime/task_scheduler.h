@@ -59,6 +59,8 @@ class ScheduledTask {
   void SetBacklog(uint64_t backlog) { backlog_ = backlog; }
   // A long run calls this regularly, so that it is not reported as stuck.
   void NoteProgress();
+  // A piece of work has failed, and the task goes on. The metrics show that for a minute.
+  void NoteError(const Status& error);
   TaskStatus status() const;
 
  private:
@@ -81,6 +83,8 @@ class ScheduledTask {
   BootTime due_ ABSL_GUARDED_BY(mu_);
   bool is_stopped_ ABSL_GUARDED_BY(mu_) = false;
   TaskStatus status_ ABSL_GUARDED_BY(mu_);
+  Status noted_error_ ABSL_GUARDED_BY(mu_);
+  BootTime noted_until_ ABSL_GUARDED_BY(mu_){};
 };
 
 // Components register in their constructors, before the state applies entries or requests arrive.

@@ -193,6 +193,7 @@ uint32_t TreeJobRunner::BeginTurn(uint64_t applied_index) {
 }
 
 void TreeJobRunner::EndStep(uint64_t id, const Status& status, bool had_turn) {
+  if (!status.ok() && status.code() != ErrorCode::kBusy) task_.NoteError(status);
   {
     absl::MutexLock lock(&mu_);
     const BootTime now = parts_.clock.Now();

@@ -268,6 +268,7 @@ Status LayerFolder::RunRound() {
 }
 
 void LayerFolder::PutOff(InodeId layer, const Status& why) {
+  task_.NoteError(why);
   // The disk knows an era that has begun meanwhile, and the next round names that one.
   if (why.code() == ErrorCode::kTokenRefused) return;
   Work& work = work_[layer];

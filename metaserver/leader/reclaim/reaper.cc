@@ -54,6 +54,7 @@ Duration Reaper::PauseAfter(size_t moved) const {
 }
 
 void Reaper::Defer(const ReapItem& item, const Status& why) {
+  task_.NoteError(why);
   LOG_DEBUG("chunk removal postponed inode={} reason=\"{}\"", item.inode, why);
   deferred_[{item.inode, item.whole}] = clock_.Now() + kRetryAfter;
 }

@@ -138,6 +138,7 @@ void Schedules::End(Round round, const Status& status) {
   if (!waiting_.empty()) parts_.loop.Post([this] { RunWaiting(); });
   if (!IsCurrent(round)) return;
   SetTrouble(round.directory, status);
+  if (!status.ok()) parts_.loop.NoteError(status);
   const BootTime now = parts_.clock.Now();
   const Duration interval = IntervalOf(round.schedule);
   round.due = status.ok() ? round.due + interval : now + std::min(interval, kScheduleRetry);

@@ -72,6 +72,7 @@ Status SnapshotTaker::Begin(InodeId directory, const v1::SnapshotOrigin& origin,
   }
   const AttemptPtr& attempt = attempts_.emplace_back(new Attempt{term, {}, {done}});
   attempt->row.set_directory(directory.value);
+  parts_.loop.SetBacklog(attempts_.size());
   *attempt->row.mutable_origin() = origin;
   // The command would take two snapshots with the same name and no nonce for one.
   if (origin.nonce() == 0) attempt->row.mutable_origin()->set_nonce((term.value << 32) + ++nonces_);
@@ -194,6 +195,7 @@ TaskLoop::Task SnapshotTaker::Recover() {
       };
       if (std::ranges::any_of(attempts_, is_same)) continue;
       attempts_.push_back(attempt);
+      parts_.loop.SetBacklog(attempts_.size());
       AwaitEra(attempt, Eras::Stage::kPassed);
     }
   };
@@ -245,6 +247,7 @@ void SnapshotTaker::End(const AttemptPtr& attempt, const Result<v1::SnapshotRow>
   attempt->quiet = {};
   const std::vector<Taken> waiters = std::move(attempt->waiters);
   attempts_.remove(attempt);
+  parts_.loop.SetBacklog(attempts_.size());
   for (const Taken& done : waiters) done(result);
 }
 

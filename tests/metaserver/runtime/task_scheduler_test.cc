@@ -67,6 +67,17 @@ class TaskSchedulerTest : public ::testing::Test {
   std::string ran_;
 };
 
+TEST_F(TaskSchedulerTest, ANotedErrorShowsForAMinuteAndIsNotStuck) {
+  ScheduledTask& task = Add("d", {TaskScope::kOnDemand});
+  task.NoteError({ErrorCode::kUnavailable, "a disk is down"});
+  tasks_.RunNow("d");
+  EXPECT_EQ(task.status().last_error.code(), ErrorCode::kUnavailable);
+  EXPECT_FALSE(task.status().failing_since.has_value());
+  clock_.Advance(1min);
+  EXPECT_TRUE(task.status().last_error.ok());
+  EXPECT_EQ(task.status().errors, 1U);
+}
+
 TEST_F(TaskSchedulerTest, AFormerLeaderShowsNoFailureOrBacklogOfItsTerm) {
   ScheduledTask& task = Add("d", {TaskScope::kOnDemand});
   task.SetBacklog(3);
