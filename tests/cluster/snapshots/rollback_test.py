@@ -295,6 +295,19 @@ def repeated_snapshots_and_rollbacks_keep_each_old_tree_once():
         c.cairn("fsck")
 
 
+def a_restore_recalls_the_space_that_a_mount_has_reserved():
+    with cluster(mounts=2, **SMALL) as c:
+        limited = make(c.mount / "top/limited", "log")
+        c.cairn("quota", "set", limited, "--bytes", "8M")
+        (limited / "large").write_bytes(os.urandom(8_000_000))
+        snapshot("create", c.mount, "good")
+        for target in (limited / "large", c.mount / "top"):
+            (limited / "large").write_bytes(b"")
+            assert fits(c.mounts[1] / "top/limited", 2)
+            replace(target)
+            assert not fits(c.mounts[1] / "top/limited", 1)
+
+
 if __name__ == "__main__":
     main(repeated_snapshots_and_rollbacks_keep_each_old_tree_once,
          no_restore_changes_the_files_of_a_running_postgres,
@@ -309,4 +322,5 @@ if __name__ == "__main__":
          a_restored_parent_has_its_settings_and_history,
          swapped_directories_show_the_history_of_their_restored_files,
          the_commands_say_what_a_restore_has_left_and_brought,
-         a_frozen_tree_stays_or_the_rollback_is_refused)
+         a_frozen_tree_stays_or_the_rollback_is_refused,
+         a_restore_recalls_the_space_that_a_mount_has_reserved)
