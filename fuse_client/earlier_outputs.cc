@@ -5,7 +5,6 @@
 #include <sstream>
 #include <tuple>
 
-#include "common/mount_request.h"
 #include "common/retry.h"
 
 namespace cairn::fuse {
@@ -119,10 +118,14 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
     if (!entry && MayRetryUnchanged(entry.error().code())) return Fail(entry.error());
     const bool is_gone = !entry || entry->attributes.st_nlink == 0;
     if (is_gone && use == Use::kRead) is_derived = true;
-    if (is_gone || !entry->is_incomplete) {
+    const bool is_marked = !is_gone && entry->is_incomplete;
+    // The lock's next holder can neither repair another user's input nor avoid listing it.
+    if (!is_marked ||
+        (use == Use::kRead && lock_file_ != InodeId() && uid_ != entry->attributes.st_uid)) {
       const absl::MutexLock lock(&mu_);
       outputs_.erase(inode);
-    } else if (use != Use::kNone && ++skipped.count <= kMaxSkippedPaths) {
+    }
+    if (is_marked && use != Use::kNone && ++skipped.count <= kMaxSkippedPaths) {
       has_read |= use == Use::kRead;
       const bool is_own = use == Use::kRead || uid_ == 0 || uid_ == entry->attributes.st_uid;
       skipped.paths.push_back(is_own ? files_.DescribePath(inode)
@@ -132,8 +135,9 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
   if (is_derived) {
     return LostFiles{
         1,
-        {ErrorCode::kIoError,
-         "the job has read an incomplete file, so its outputs may be wrong. Check or remove them"},
+        Status::Error(ErrorCode::kIoError,
+                      "the job has read an incomplete file, so its outputs may be wrong. {}",
+                      kDerivedFilesAdvice),
         {"<a removed file>"}};
   }
   if (skipped.count == 0) return skipped;
@@ -145,7 +149,7 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
       ErrorCode::kIoError, "{}. {}",
       has_read ? "the job has read incomplete files, so its outputs may be wrong"
                : "an earlier run left incomplete files, and this one has skipped them",
-      kIncompleteAdvice);
+      kDerivedFilesAdvice);
   return skipped;
 }
 

@@ -12,6 +12,11 @@
 
 namespace cairn::fuse {
 
+// Files that have only inherited the mark may be intact, and a repository needs them.
+inline constexpr char kDerivedFilesAdvice[] =
+    "Check the files that 'cairn sync --list-incomplete' shows: regenerate the wrong ones, and "
+    "keep the others with --accept-incomplete";
+
 struct JobDescription {
   uint64_t id = 0;  // These two are as in ScopeRequest.
   bool repeats_work = false;

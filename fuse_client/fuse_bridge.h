@@ -37,7 +37,7 @@ struct MountContext {
   ChangeKeys directory_keys{};
   SystemClock clock{};
   DeletionTracker deletions{clock, ReadProcessInfo};
-  WriteScopes scopes{files, clock, ReadProcessIds};
+  WriteScopes scopes{files, clock, ReadProcessIdsAndCgroup};
 };
 
 MountedFileSystem& FileSystemOf(fuse_req_t request);

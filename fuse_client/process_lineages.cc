@@ -1,9 +1,6 @@
 #include "fuse_client/process_lineages.h"
 
 #include <algorithm>
-#include <string>
-
-#include "common/proc_file.h"
 
 namespace cairn::fuse {
 namespace {
@@ -54,13 +51,12 @@ std::shared_ptr<const Lineage> ProcessLineages::Find(uint32_t thread) {
     const std::optional<ProcessIds> ids = read_process_(at);
     if (!ids) break;
     if (processes.empty()) lineage->group = ids->group;
+    if (processes.empty()) lineage->cgroup = ids->cgroup;
     processes.push_back(ids->process);
     if (ids->is_container_shim) lineage->starters = FindContainerStarters();
     at = ids->parent;
     lineage->is_complete = at == 0;
   }
-  if (!processes.empty())
-    lineage->cgroup = ReadProcFile("/proc/" + std::to_string(thread) + "/cgroup");
   const absl::MutexLock lock(&mu_);
   if (lineages_.size() >= kMaxCachedLineages) lineages_.clear();
   return lineages_[thread] = lineage;

@@ -65,6 +65,12 @@ std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
   return ids.process == 0 ? std::nullopt : std::optional(ids);
 }
 
+std::optional<ProcessIds> ReadProcessIdsAndCgroup(uint32_t thread) {
+  std::optional<ProcessIds> ids = ReadProcessIds(thread);
+  if (ids) ids->cgroup = ReadProcFile(fmt::format("/proc/{}/cgroup", thread));
+  return ids;
+}
+
 std::vector<uint32_t> ListChildrenOfInit() {
   std::istringstream numbers(ReadProcFile("/proc/1/task/1/children"));
   std::vector<uint32_t> children;

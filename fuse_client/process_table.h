@@ -17,6 +17,7 @@ struct ProcessIds {
   uint32_t process = 0;
   uint32_t parent = 0;  // It is 0 for the first process of the namespace.
   uint32_t group = 0;
+  std::string cgroup{};
   bool is_container_shim = false;  // It is the parent of a container that a daemon has started.
 };
 
@@ -29,6 +30,7 @@ struct ProcessInfo {
 // Describes the thread's process. Returns nullopt if it has ended or is hidden.
 std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread);
 std::optional<ProcessIds> ReadProcessIds(uint32_t thread);
+std::optional<ProcessIds> ReadProcessIdsAndCgroup(uint32_t thread);
 // Lists the children of process 1, which adopts orphans.
 std::vector<uint32_t> ListChildrenOfInit();
 // Lists the running commands, such as `docker run`, that have a daemon start containers.

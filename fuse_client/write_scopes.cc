@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/mount_request.h"
-
 namespace cairn::fuse {
 namespace {
 
@@ -255,11 +253,11 @@ std::optional<WriteScopes::Outcome> WriteScopes::Sync(uint64_t handle, Duration 
   if (is_confirmed) lost = of_read.count > 0 ? of_read : earlier->FindSkipped();
   std::vector<InodeId> suspects = lost ? FindDerived(handle) : std::vector<InodeId>();
   if (!suspects.empty() && lost->count == 0) {
-    lost = LostFiles{
-        suspects.size(),
-        Status::Error(ErrorCode::kIoError,
-                      "the job wrote files after reading an incomplete one. {}", kIncompleteAdvice),
-        {files_.DescribePath(suspects.front())}};
+    lost = LostFiles{suspects.size(),
+                     Status::Error(ErrorCode::kIoError,
+                                   "the job wrote files after reading an incomplete one. {}",
+                                   kDerivedFilesAdvice),
+                     {files_.DescribePath(suspects.front())}};
   }
   if (const Status marked = suspects.empty() ? OkStatus() : files_.MarkIncomplete(suspects);
       !marked.ok())

@@ -67,6 +67,10 @@ class WriteScopes {
   void OnIncompleteInput(Actor reader, InodeId file, Moment opened, bool was_read);
   // Marks a file that may be computed from lost bytes, before its close can announce it.
   void OnClosedOutput(InodeId file);
+  // A file that replaces an intact one inherits no mark. It may be an index or a counter, which
+  // would pass the mark from each job to the next.
+  void BeforeReplacing(const Identity& who, absl::FunctionRef<Result<Entry>()> look_up_source,
+                       absl::FunctionRef<Result<Entry>()> look_up_target);
   Moment Now(const Entry& file) {
     return {writes_, files_.CountCheckedPowerLosses(), file.is_incomplete};
   }

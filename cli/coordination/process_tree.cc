@@ -74,6 +74,17 @@ std::string ReadDescriptorTarget(pid_t process, int descriptor) {
   return error == std::errc::permission_denied ? "/dev/unknown" : target.string();
 }
 
+// During a redirection, a shell keeps its standard output under another number.
+bool HasAnyOpen(pid_t process, const std::set<std::string>& targets) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(fmt::format("/proc/{}/fd", process), error), end;
+       !error && entry != end; entry.increment(error)) {
+    std::error_code closed;
+    if (targets.contains(std::filesystem::read_symlink(*entry, closed).string())) return true;
+  }
+  return false;
+}
+
 // Returns the pipe, and those that lead to it through descendants.
 std::set<std::string> FindPipesInto(int pipe) {
   if (pipe < 0) return {};
@@ -82,9 +93,7 @@ std::set<std::string> FindPipesInto(int pipe) {
   for (size_t known = 0; std::exchange(known, pipes.size()) < pipes.size();) {
     for (const pid_t process : processes) {
       const std::string source = ReadDescriptorTarget(process, STDIN_FILENO);
-      if (source.starts_with("pipe:") &&
-          pipes.contains(ReadDescriptorTarget(process, STDOUT_FILENO)))
-        pipes.insert(source);
+      if (source.starts_with("pipe:") && HasAnyOpen(process, pipes)) pipes.insert(source);
     }
   }
   return pipes;
@@ -136,8 +145,7 @@ Leftovers KillChildrenExceptFilters(int signal, int input, int result_pipe) {
     const std::string source = ReadDescriptorTarget(child->second, STDIN_FILENO);
     const bool has_own_input = !source.starts_with("/dev/") && !source.starts_with("socket:") &&
                                source != ReadDescriptorTarget(::getpid(), input);
-    const bool writes_result =
-        result_pipes.contains(ReadDescriptorTarget(child->second, STDOUT_FILENO));
+    const bool writes_result = HasAnyOpen(child->second, result_pipes);
     const bool is_filter =
         writes_result || (has_own_input && ::getsid(child->second) == ::getsid(0));
     if (!is_filter) ::kill(child->second, signal);

@@ -194,7 +194,9 @@ class QueueWorker {
       attempt.code = ExitCode::kLockLost;
     } else if (end.exit_code == 0) {
       ASSIGN_OR_RETURN(attempt.failure, SyncOutput(scope, command, signals));
-      if (attempt.failure.empty()) return Finish(job, output, attempt);
+      if (attempt.failure.empty())
+        return Finish(job, output, AcknowledgeThroughOutage(job, output, command, signals),
+                      attempt);
       attempt.code = ExitCode::kFailed;
       return attempt;
     } else if (attempt.failure.empty()) {
@@ -211,8 +213,8 @@ class QueueWorker {
   }
 
   Result<JobAttempt> Finish(const v1::StepResult& job, const Descriptor& output,
-                            JobAttempt attempt) {
-    const Result<bool> is_done = Acknowledge(job, output);
+                            const Result<bool>& is_done, JobAttempt attempt) {
+    attempt.is_last |= is_asked_to_end_;
     if (is_done == true) {
       oversized_jobs_.clear();
       return attempt;
@@ -293,6 +295,25 @@ class QueueWorker {
     v1::Step release = StepAt(v1::Step::RELEASE, "");
     release.set_inode(job.inode());
     return internal::StatusOf(owner_.Run(release));
+  }
+
+  // The spool file still has the result if an outage or a power loss hits its copy.
+  Result<bool> AcknowledgeThroughOutage(const v1::StepResult& job, const Descriptor& output,
+                                        const GuardedCommand& command, const HeldSignals& signals) {
+    constexpr int kMaxLostCopies = 2;
+    for (int lost_copies = 0;;) {
+      Result<bool> is_done = Acknowledge(job, output);
+      if (is_done || !output.is_open()) return is_done;
+      const ErrorCode code = is_done.error().code();
+      const bool may_pass = code == ErrorCode::kIoError
+                                ? ++lost_copies <= kMaxLostCopies
+                                : IsTransient(code) && options_.outlasts_outages();
+      if (!may_pass) return is_done;
+      is_asked_to_end_ |= signals.Take(kWorkerPauseAfterError).has_value();
+      if (is_asked_to_end_ || !command.is_held().value_or(true)) return is_done;
+      console_.err << fmt::format("cairn: {}; the worker keeps the job\n",
+                                  is_done.error().message());
+    }
   }
 
   Result<bool> Acknowledge(const v1::StepResult& job, const Descriptor& output) {

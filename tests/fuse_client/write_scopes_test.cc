@@ -25,11 +25,12 @@ class WriteScopesTest : public ::testing::Test {
   ManualClock clock_;
   Files files_;
   int reads_ = 0;
-  WriteScopes scopes_{files_, clock_, [this](uint32_t thread) {
-                        ++reads_;
-                        return std::optional(ProcessIds{
-                            .process = thread, .parent = thread / 10, .session = thread});
-                      }};
+  WriteScopes scopes_{
+      files_, clock_, [this](uint32_t thread) {
+        ++reads_;
+        return std::optional(
+            ProcessIds{.process = thread, .parent = thread / 10, .cgroup = std::to_string(thread)});
+      }};
 };
 
 TEST_F(WriteScopesTest, HasTheWritesOfDescendantsAndOfItsUsersHiddenProcesses) {

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "common/cluster_version.h"
+#include "common/database_files.h"
 #include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/locks/locked_file.h"
 #include "metaserver/machine/quotas/quota_keeper.h"
@@ -56,7 +57,8 @@ Status MarkUnfinishedOutputs(SessionId session, std::vector<InodeId> written,
   for (const InodeId id : written) {
     ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
     ASSIGN_OR_RETURN(const auto job, txn.Get(schema::JobKey(id)));
-    if (!inode || job || inode->is_database()) continue;
+    if (!inode || job || inode->is_database() || !DatabaseOfJournal(inode->name()).empty())
+      continue;
     v1::Attributes& file = *inode->mutable_attributes();
     const v1::Time& begun = file.size() == 0 ? file.change_time() : file.birth_time();
     if (file.links() == 0 || begun.seconds() < *locked_since) continue;

@@ -125,9 +125,21 @@ def derived_files_are_marked_at_their_close_and_strangers_are_unaffected():
         assert sorted(listed) == ["./a", "./b", "./new", "./rotated"], listed
 
 
+def one_bad_input_fails_no_later_job():
+    tally = "cairn lock run lock -- sh -c 'ls -l; cat {} count | wc -c >next; mv next count'"
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, BEN, "echo 0 | tee good >count; cairn sync .")
+        script_as(c, ADA, WRITE, point)
+        cut_power()
+        assert "lost" in refusal_of(c, ADA, "cairn sync .", point)
+        assert "/out" in refusal_of(c, BEN, tally.format("out"))
+        script_as(c, BEN, tally.format("good"))
+
+
 if __name__ == "__main__":
     main(consumers_wait_until_the_uploading_host_has_marked_its_files,
          outputs_of_a_lost_intermediate_file_are_incomplete,
          no_retry_skips_the_unfinished_output_of_a_crashed_host,
          a_file_that_was_handed_over_is_synced_and_gets_no_mark,
-         derived_files_are_marked_at_their_close_and_strangers_are_unaffected)
+         derived_files_are_marked_at_their_close_and_strangers_are_unaffected,
+         one_bad_input_fails_no_later_job)

@@ -84,8 +84,36 @@ with cairn.durable("."): os.system("setsid -f sh -c \\"seq 50000 >out\\" | cat")
         script_as(c, ADA, "cairn sync .; seq 50000 | cmp out", point)
 
 
+def a_job_syncs_both_sides_of_an_exchange():
+    exchange = 'import ctypes; exit(ctypes.CDLL(None).renameat2(-100, b"live", -100, b"new", 2))'
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, f"""touch live; seq 50000 >new
+                              cairn lock run lock -- python3 -c '{exchange}' """, point)
+        cut_power()
+        script_as(c, ADA, "cairn sync .; seq 50000 | cmp live", point)
+
+
+def an_outage_costs_a_large_result_no_attempt():
+    work = "exec cairn queue work q --results . --json -- seq 50000"
+    with host_beside_servers("timeout=4s") as (c, point, _):
+        script_as(c, ADA, "cairn queue create q --attempts 1; cairn queue put q --name job x")
+        script_as(c, ADA, "seq 50000 >expected; sync expected")
+        for number in (1, 2):
+            c.cairn("dev", "pause", "chunk", number)
+        with started_as(c, ADA, work, point) as worker:
+            warning = worker.stderr.readline()
+            for number in (1, 2):
+                c.cairn("dev", "resume", "chunk", number)
+            assert "keeps the job" in warning, warning
+            worker.stdout.readline()
+            worker.terminate()
+        script_as(c, ADA, "cmp expected job")
+
+
 if __name__ == "__main__":
     main(a_retry_may_keep_the_finished_output_of_a_crashed_host,
          snapshots_and_the_trash_hide_no_loss,
          a_crash_under_a_lock_marks_the_output_but_no_database,
-         a_python_block_covers_orphans_in_a_new_session)
+         a_python_block_covers_orphans_in_a_new_session,
+         a_job_syncs_both_sides_of_an_exchange,
+         an_outage_costs_a_large_result_no_attempt)

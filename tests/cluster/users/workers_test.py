@@ -172,7 +172,7 @@ def a_job_whose_filter_is_stopped_is_not_acknowledged():
 def a_background_pipeline_finishes_its_result():
     with shared_host() as c:
         script_as(c, ADA, """cairn queue create q; cairn queue put q --name job x
-            cairn queue work q --once --results . -- sh -c '(sleep 2; seq 9) | cat | gzip &'
+            cairn queue work q --once --results . -- sh -c '(sleep 2 >log; seq 9) | cat | gzip &'
             seq 9 | gzip | cmp job""")
 
 
