@@ -88,7 +88,7 @@ std::vector<uint32_t> ListContainerClients() {
   return {};
 }
 
-std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
+std::optional<ProcessIds> ReadProcessIdsAndCgroup(uint32_t thread) {
   return ProcessIds{.process = thread};
 }
 

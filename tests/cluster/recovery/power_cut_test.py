@@ -64,7 +64,9 @@ class Machine:
         for writer in writers:
             writer.kill()
         for pid in pids:
-            os.kill(pid, signal.SIGKILL)
+            # A server may exit on the disk error before it has stopped.
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
         for writer in writers:
             writer.await_end()
         wait_until(lambda: not any(map(is_running, pids)), 60, "the servers to end")
