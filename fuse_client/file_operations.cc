@@ -31,7 +31,7 @@ void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_
   const fuse_ino_t inode = opened.entry.attributes.st_ino;
   if (is_writable) NoteWritten(request, inode, /*changes_bytes=*/false);
   if (is_writable && opened.entry.attributes.st_size == 0)
-    ScopesOf(request).OnOpenedEmpty(InodeOf(inode));
+    ScopesOf(request).OnOpenedEmpty(InodeOf(inode), /*is_new=*/(file->flags & O_CREAT) != 0);
   if ((file->flags & O_ACCMODE) != O_RDWR) return;
   ScopesOf(request).OnOpenedMappable(file->fh, CallingActor(), InodeOf(inode));
 }

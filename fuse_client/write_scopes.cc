@@ -172,12 +172,12 @@ void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_u
   if (!is_tree) OnWritten(mover, inode, /*changes_bytes=*/false);
 }
 
-void WriteScopes::OnOpenedEmpty(InodeId file) {
+void WriteScopes::OnOpenedEmpty(InodeId file, bool is_new) {
   if (!has_scopes_) return;
   const absl::MutexLock lock(&mu_);
   for (auto& [handle, scope] : scopes_) {
     if (const auto output = scope.files.find(file); output != scope.files.end())
-      output->second.was_empty = true;
+      output->second.was_empty |= is_new || scope.earlier->Contains(file);
   }
 }
 

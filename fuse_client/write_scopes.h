@@ -50,7 +50,8 @@ class WriteScopes {
 
   // To be called after the write, and before its reply. An open or a link changes no bytes.
   void OnWritten(Actor writer, InodeId file, bool changes_bytes = true);
-  void OnOpenedEmpty(InodeId file);
+  // Only a new file inherits a mark, or one that had it from an earlier attempt.
+  void OnOpenedEmpty(InodeId file, bool is_new);
   void OnLookedUp(Actor caller, const Entry& entry);
   void OnListed(Actor caller, InodeId file);
   // What a job moves or links is its output too. `look_up` is called only for a job's process.

@@ -126,14 +126,19 @@ def derived_files_are_marked_at_their_close_and_strangers_are_unaffected():
 
 
 def one_bad_input_fails_no_later_job():
-    tally = "cairn lock run lock -- sh -c 'ls -l; cat {} count | wc -c >next; mv next count'"
+    tally = """cairn lock run lock -- sh -c 'ls -l; cat {} count copy log | wc -c >next
+        cp next copy; echo >>log; mv next count'"""
     with host_beside_servers() as (c, point, cut_power):
-        script_as(c, BEN, "echo 0 | tee good >count; cairn sync .")
+        script_as(c, BEN, "echo 0 | tee good copy >count; touch log; cairn sync .")
         script_as(c, ADA, WRITE, point)
         cut_power()
         assert "lost" in refusal_of(c, ADA, "cairn sync .", point)
         assert "/out" in refusal_of(c, BEN, tally.format("out"))
         script_as(c, BEN, tally.format("good"))
+        for _ in range(2):
+            assert "/out" in refusal_of(c, BEN, "cairn lock run pack -- sh -c 'gzip <out >packed'")
+        listed = script_as(c, BEN, "cairn sync --list-incomplete .").stdout.split()
+        assert sorted(listed) == ["./out", "./packed"], listed
 
 
 if __name__ == "__main__":
