@@ -399,10 +399,12 @@ Status FileOperations::Flush(FileHandle& handle) {
   Delegation& delegation = mount_.metadata.delegation();
   const bool waits = mount_.options.sync_close || (Writes(handle.flags) && writer.ServersAreAway());
   // Only the release shows that no descriptor is left, and the feed must not tell of the file as
-  // written before. A commit in the queue can still be amended then. Any other waits for it.
+  // written before. A commit in the queue can still be amended then. Any other waits for it,
+  // and so does that of a job, which a worker could otherwise take after a rename.
   const bool awaits_release = Writes(handle.flags) &&
                               mount_.session.cluster_version() >= kBooksClusterVersion &&
-                              (waits || !delegation.AnswersAtOnce(handle.inode));
+                              (waits || !delegation.AnswersAtOnce(handle.inode) ||
+                               mount_.session.names().IsJob(handle.inode));
   const bool is_small = writer.OnClose(/*may_end_intent=*/!awaits_release);
   const uint64_t newest = awaits_release && is_small && !waits ? 0 : writer.StartFlush();
   Status committed = waits ? writer.AwaitCommitted(newest) : OkStatus();

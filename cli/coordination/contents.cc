@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <random>
+#include <tuple>
 
 #include "common/printable.h"
 
@@ -83,9 +84,11 @@ Status StagedContents::Fill(std::string_view head, int rest, v1::Step& put) {
     return OkStatus();
   }
   std::random_device random;
-  const std::string path =
-      fmt::format("{}.cairn-put.{:08x}{:08x}", put.path().substr(0, put.path().rfind('/') + 1),
-                  random(), random());
+  const std::string prefix =
+      put.path().substr(0, put.path().rfind('/') + 1) + std::string(kStagedPrefix);
+  std::string path = prefix + tag_;
+  if (tag_.empty() || ::faccessat(directory_, path.c_str(), F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+    path = fmt::format("{}{:08x}{:08x}", prefix, random(), random());
   const std::string what = "cannot write a temporary file next to " +
                            (put.path().empty() ? "the new file" : Printable(put.path()));
   const Descriptor file(::openat(directory_, path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
@@ -93,9 +96,13 @@ Status StagedContents::Fill(std::string_view head, int rest, v1::Step& put) {
   if (!file.is_open()) return Status::FromErrno(errno, what);
   staged_ = path;
   const auto write = [&](std::string_view piece) { return WriteWhole(file.get(), piece); };
-  RETURN_IF_ERROR(write(head));
-  if (rest >= 0) RETURN_IF_ERROR(ReadPieces(rest, write));
-  if (::fsync(file.get()) != 0) return Status::FromErrno(errno, what);
+  Status written = write(head);
+  if (written.ok() && rest >= 0) written = ReadPieces(rest, write);
+  if (written.ok() && ::fsync(file.get()) != 0) written = Status::FromErrno(errno, what);
+  // In the trash, the partial copy would displace files that users may want back.
+  if (written.code() == ErrorCode::kNoSpace || written.code() == ErrorCode::kQuotaExceeded)
+    std::ignore = ::ftruncate(file.get(), 0);
+  RETURN_IF_ERROR(written);
   put.set_source(path);
   return OkStatus();
 }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "cairn/v1/transaction.pb.h"
 #include "common/descriptor.h"
@@ -12,6 +13,7 @@
 namespace cairn {
 
 inline constexpr size_t kMostStepBytes = 4096;
+inline constexpr std::string_view kStagedPrefix = ".cairn-put.";
 
 // Reads until the end, or until it has `most` bytes.
 Result<std::string> ReadAtMost(int descriptor, size_t most);
@@ -27,7 +29,9 @@ Result<Descriptor> OpenSpoolFile();
 class StagedContents {
  public:
   // The step's path is relative to `directory`, which must stay open.
-  explicit StagedContents(int directory) : directory_(directory) {}
+  // The hidden file's name ends with `tag`, or is random if that is empty or taken.
+  explicit StagedContents(int directory, std::string tag = "")
+      : directory_(directory), tag_(std::move(tag)) {}
   ~StagedContents();
   StagedContents(const StagedContents&) = delete;
   StagedContents& operator=(const StagedContents&) = delete;
@@ -40,6 +44,7 @@ class StagedContents {
   Status Fill(std::string_view head, int rest, v1::Step& put);
 
   const int directory_;
+  std::string tag_;
   std::string staged_;
 };
 

@@ -28,6 +28,7 @@ namespace {
 constexpr int kMaxParallelJobs = 1024;
 constexpr uint64_t kJobsVisibleToWorker = 4096;  // As in FindJobFor().
 constexpr size_t kMaxNumberedNameBytes = 234;    // A dot and 20 digits follow.
+constexpr uint64_t kMinOversizedBytes = 1U << 20;
 constexpr uint32_t kIdleWorkerWaitMs = 15'000;
 // Another worker may take the delayed job that this one waits for, and nothing tells of that.
 constexpr uint32_t kLastJobsWaitMs = 1000;
@@ -105,6 +106,7 @@ class QueueWorker {
     }
     const HeldSignals signals;
     history_.clear();
+    if (options_.results && job.attempts() > 1) RemoveEarlierResult(job);
     const Result<JobAttempt> ended = Attempt(job, signals);
     if (!ended && ended.error().code() != ErrorCode::kOutcomeUnknown)
       RecordFailure(job, {ExitCodeOf(ended.error()), ended.error().message()});
@@ -144,6 +146,13 @@ class QueueWorker {
       if (options_.until_empty && queue->delayed() == 0) return false;
       wait_ms = options_.until_empty ? kLastJobsWaitMs : kIdleWorkerWaitMs;
     }
+  }
+
+  // A killed worker leaves its partial result behind.
+  void RemoveEarlierResult(const v1::StepResult& job) const {
+    const std::string path =
+        fmt::format("{}{}{}.{}", results_prefix_, kStagedPrefix, job.inode(), job.attempts() - 1);
+    ::unlinkat(owner_.descriptor(), path.c_str(), 0);
   }
 
   Result<WriteScope> BeginScope(const v1::StepResult& job, const Descriptor& input) {
@@ -246,7 +255,6 @@ class QueueWorker {
 
   // One large result must not end a shared worker, and a full disk must not fail every job.
   bool IsOversized(const v1::StepResult& job, const Descriptor& output, const Status& error) {
-    constexpr uint64_t kMinOversizedBytes = 1U << 20;
     constexpr size_t kMaxOversizedJobs = 3;
     struct stat result{};
     struct statvfs space{};
@@ -300,16 +308,20 @@ class QueueWorker {
   // The spool file still has the result if an outage or a power loss hits its copy.
   Result<bool> AcknowledgeThroughOutage(const v1::StepResult& job, const Descriptor& output,
                                         const GuardedCommand& command, const HeldSignals& signals) {
-    constexpr int kMaxLostCopies = 2;
-    for (int lost_copies = 0;;) {
+    constexpr int kMaxWriteFailures = 8;
+    for (int failures = 0;;) {
       Result<bool> is_done = Acknowledge(job, output);
       if (is_done || !output.is_open()) return is_done;
       const ErrorCode code = is_done.error().code();
-      const bool may_pass = code == ErrorCode::kIoError
-                                ? ++lost_copies <= kMaxLostCopies
+      // Another job's oversized result takes all space for a moment.
+      const bool is_crowded_out =
+          (code == ErrorCode::kNoSpace || code == ErrorCode::kQuotaExceeded) &&
+          std::cmp_less(::lseek(output.get(), 0, SEEK_END), kMinOversizedBytes);
+      const bool may_pass = code == ErrorCode::kIoError || is_crowded_out
+                                ? ++failures < kMaxWriteFailures
                                 : IsTransient(code) && options_.outlasts_outages();
       if (!may_pass) return is_done;
-      is_asked_to_end_ |= signals.Take(kWorkerPauseAfterError).has_value();
+      is_asked_to_end_ |= signals.Take(kWorkerPauseAfterError * (1 + 2 * failures)).has_value();
       if (is_asked_to_end_ || !command.is_held().value_or(true)) return is_done;
       console_.err << fmt::format("cairn: {}; the worker keeps the job\n",
                                   is_done.error().message());
@@ -318,7 +330,7 @@ class QueueWorker {
 
   Result<bool> Acknowledge(const v1::StepResult& job, const Descriptor& output) {
     v1::TransactRequest publication;
-    StagedContents result(owner_.descriptor());
+    StagedContents result(owner_.descriptor(), fmt::format("{}.{}", job.inode(), job.attempts()));
     if (output.is_open()) {
       v1::Step& put = *publication.add_steps() =
           StepAt(v1::Step::PUT, results_prefix_ + job.name());

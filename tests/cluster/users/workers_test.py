@@ -131,6 +131,8 @@ def a_job_that_cannot_be_finished_does_not_end_its_worker():
             cairn queue put q --name large 3M; cairn queue put q --name small 1
             cairn queue work q --results r --until-empty -- sh -c 'head -c $(cat) /dev/urandom'
             test -s r/small""")
+        trashed = script_as(c, ADA, "cairn trash ls r --json").stdout.splitlines()
+        assert sum(int(json.loads(entry)["size"]) for entry in trashed) == 0, trashed
         script_as(c, 0, """mkdir spool; cairn queue put q 3M; cairn queue put q --name next 1
             unshare -m sh -c 'mount -t tmpfs -o size=2M none spool; TMPDIR=spool exec "$@"' sh \
                 cairn queue work q --results r --until-empty -- xargs head /dev/zero -c
@@ -194,6 +196,27 @@ with cairn.Queue("q").take() as job: pass
 job.result.put("late", "")'""")
 
 
+def a_small_job_that_is_still_open_is_not_ready_after_a_rename():
+    with shared_host() as c:
+        script_as(c, ADA, """cairn queue create q; touch q/.a q/.b q/.c
+            exec 3>q/job; seq 10 >&3; mv q/job q/renamed
+            cairn queue work q --until-empty -- cat; test -e q/renamed; echo last >&3; exec 3>&-
+            cairn queue work q --once -- grep last""")
+
+
+def a_result_waits_for_space_and_leaves_no_partial_copy():
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q; cairn queue put q --name job x; mkdir r")
+        c.cairn("quota", "set", c.mount / "r", "--bytes", "1M")
+        script_as(c, ADA, """head -c 1M /dev/urandom >r/other; sync r/other
+            touch r/.cairn-put.$(stat -c %i q/job).1; cairn queue work q --once -- false || true""")
+        with started_as(c, ADA, "cairn queue work q --once --results r -- seq 9999") as worker:
+            assert "keeps the job" in worker.stderr.readline()
+            (c.mount / "r/other").unlink()
+            assert worker.wait(30) == 0
+        assert os.listdir(c.mount / "r") == ["job"]
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -205,4 +228,6 @@ if __name__ == "__main__":
          a_job_whose_filter_is_stopped_is_not_acknowledged,
          a_background_pipeline_finishes_its_result,
          no_user_can_take_the_name_of_the_dead_letters,
-         a_result_after_the_acknowledgement_is_refused)
+         a_result_after_the_acknowledgement_is_refused,
+         a_small_job_that_is_still_open_is_not_ready_after_a_rename,
+         a_result_waits_for_space_and_leaves_no_partial_copy)
