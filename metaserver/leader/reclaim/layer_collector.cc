@@ -28,7 +28,6 @@ constexpr Duration kCollectorGather = std::chrono::milliseconds(100);
 constexpr Duration kCollectorRetry = std::chrono::seconds(2);
 constexpr Duration kLookAtWaitingFile = std::chrono::seconds(1);
 constexpr Duration kLookAtBrokenLayer = std::chrono::minutes(1);
-constexpr Duration kCollectAfterBatch = std::chrono::milliseconds(200);
 
 Result<std::vector<v1::SnapshotRow>> FindRemovedSnapshots(const ReadView& view,
                                                           const v1::Books& books) {
@@ -113,17 +112,26 @@ struct LayerCollector::Round {
 LayerCollector::LayerCollector(LayerCollectorParts parts)
     : parts_(std::move(parts)),
       folder_(parts_.state, parts_.disks.maps, parts_.disks.registry, parts_.fold, parts_.tasks),
-      task_(parts_.tasks.Add("layer-collector",
-                             {.retry = kCollectorRetry, .after_batch = kCollectAfterBatch},
-                             [this] { return RunPaced(); })) {}
+      task_(parts_.tasks.Add("layer-collector", {.retry = kCollectorRetry},
+                             [this]() -> Result<Duration> {
+                               is_idle_ = false;
+                               ASSIGN_OR_RETURN(const std::optional<Duration> pause, RunOnce());
+                               is_idle_ = !pause;
+                               return pause.value_or(kUntilWoken);
+                             })) {
+  parts_.tasks.EverySecond("layer-watch", TaskScope::kLeader, [this] { return WakeIfNeeded(); });
+}
 
-// Batches wake an idle collector, but must not shorten the pause of a busy one.
-Result<Duration> LayerCollector::RunPaced() {
-  const Clock& clock = parts_.tasks.clock();
-  if (clock.Now() < next_round_) return next_round_ - clock.Now();
-  ASSIGN_OR_RETURN(const std::optional<Duration> pause, RunOnce());
-  next_round_ = clock.Now() + pause.value_or(Duration::zero());
-  return pause.value_or(kUntilWoken);
+Status LayerCollector::WakeIfNeeded() {
+  if (!is_idle_) return OkStatus();
+  const std::unique_ptr<ReadView> view = parts_.state.View();
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*view));
+  ASSIGN_OR_RETURN(const auto removed, FindRemovedSnapshots(*view, state.books()));
+  if (!removed.empty()) task_.Wake();
+  return view->Scan(schema::kLayerMarkPrefix, schema::kLayerMarkPrefix, [this](auto, auto) {
+    task_.Wake();
+    return false;
+  });
 }
 
 Result<std::optional<Duration>> LayerCollector::RunOnce() {

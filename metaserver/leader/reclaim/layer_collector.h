@@ -62,7 +62,7 @@ class LayerCollector {
     std::atomic<bool> has_succeeded = false;
   };
 
-  Result<Duration> RunPaced();
+  Status WakeIfNeeded();
   Status CollectSnapshots(const std::vector<v1::SnapshotRow>& removed, Round& round);
   Status VisitMarkedLayers(Round& round);
   Status Visit(InodeId layer, Round& round);
@@ -88,7 +88,7 @@ class LayerCollector {
   std::map<std::pair<uint64_t, uint64_t>, uint64_t> eras_of_removals_;
   BootTime next_era_at_;
   uint64_t prompted_era_ = 0;
-  BootTime next_round_;
+  std::atomic<bool> is_idle_ = false;
   ScheduledTask& task_;
 };
 
