@@ -203,6 +203,7 @@ void RunningMetaserver::TakePart() {
 Status RunningMetaserver::StopServing() {
   if (storage_.has_state()) node().Refuse();
   http_.reset();
+  if (channels_ != nullptr) channels_->Close();  // A task may be waiting for a hung disk.
   tasks_.BeginStop();
   if (grpc_ != nullptr) {
     grpc_->SetServing(false);

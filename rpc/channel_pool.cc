@@ -23,7 +23,7 @@ ChannelPool::ChannelPool(ChannelOptions options, std::string thread_name, size_t
       poller_(Poller::Start(thread_name_)),
       options_(std::move(options)) {}
 
-ChannelPool::~ChannelPool() {
+void ChannelPool::Close() {
   Channels channels;
   std::vector<std::shared_ptr<Poller>> pollers;
   {
@@ -33,7 +33,7 @@ ChannelPool::~ChannelPool() {
     pollers = bulk_pollers_;
   }
   for (auto& [name, channel] : channels) channel->Close();
-  // A connection that is in use keeps its poller's thread alive beyond this destructor.
+  // A connection that is in use keeps its poller's thread alive beyond the pool's end.
   pollers.push_back(poller_);
   for (const std::shared_ptr<Poller>& poller : pollers) poller->Drain();
 }

@@ -36,8 +36,10 @@ class ChannelPool {
   // The bulk channels share `bulk_threads` pollers, or use that of the others if there are none.
   explicit ChannelPool(ChannelOptions options, std::string thread_name = "rpc-poller",
                        size_t bulk_threads = 0);
-  // Closes all channels, and waits for the callbacks of their calls.
-  ~ChannelPool();
+  ~ChannelPool() { Close(); }
+
+  // Closes all channels, and waits for the callbacks of their calls. Later calls fail at once.
+  void Close();
 
   // The channel to `address`, made when first asked for; connects when first used.
   // `wanted`: who must answer there; 0: whoever does. The disks of a chunkserver share an address.
