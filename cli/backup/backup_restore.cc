@@ -2,9 +2,11 @@
 #include "cli/backup/backup_restore.h"
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
+#include <utility>
 
 #include "cli/backup/backup_file.h"
 #include "cli/output/progress_report.h"
@@ -23,6 +25,23 @@ constexpr Duration kRestorePageTime = std::chrono::seconds(90);
 constexpr Duration kLookForDisks = std::chrono::milliseconds(250);
 
 }  // namespace
+
+// The leader reports a file once for each of its layers.
+void MergeLayersOfFiles(v1::CheckRestoreResponse& report) {
+  std::map<std::pair<uint64_t, std::string>, v1::RestoredFile*> files;
+  for (const v1::RestoredFile& layer : std::exchange(*report.mutable_affected_files(), {})) {
+    v1::RestoredFile*& file = files[{layer.inode(), layer.path()}];
+    if (file == nullptr) file = report.add_affected_files();
+    file->set_inode(layer.inode());
+    file->set_path(layer.path());
+    file->set_chunks(file->chunks() + layer.chunks());
+    file->set_missing(file->missing() + layer.missing());
+    file->set_truncated(file->truncated() + layer.truncated());
+    file->set_changed(file->changed() + layer.changed());
+    file->set_unverified(file->unverified() + layer.unverified());
+    file->set_grown(file->grown() + layer.grown());
+  }
+}
 
 Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
                                                     const RestoreOptions& options, bool confirm,
@@ -49,6 +68,7 @@ Result<v1::CheckRestoreResponse> FetchRestoreReport(AdminClient& client,
     if (!inodes) inodes = FetchInodeCount(client);
     progress.Show({"checking", "files", report.files_checked(), *inodes, /*may_end_early=*/true});
   }
+  MergeLayersOfFiles(report);
   return report;
 }
 

@@ -67,14 +67,16 @@ uint32_t BlocksInBackup(const v1::InodeRecord& file, uint32_t index) {
   return BlocksInside(index, file.attributes().size(), file.file().layout().chunk_size());
 }
 
+const v1::StoredChunk& NewestCopy(const ChunkCopies& copies) {
+  const auto freshness = [](const auto& copy) { return FreshnessOf(copy.second); };
+  return std::ranges::max_element(copies, {}, freshness)->second;
+}
+
 ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& group,
                         const ChunkCopies& copies) {
   using Kind = ChunkVerdict::Kind;
-  const v1::StoredChunk* newest = &copies.begin()->second;
+  const v1::StoredChunk* newest = &NewestCopy(copies);
   if (!WasWrittenInBackup(file.file(), newest->index())) return {Kind::kStray, {}};
-  for (const auto& [disk, copy] : copies) {
-    if (FreshnessOf(copy) > FreshnessOf(*newest)) newest = &copy;
-  }
   const v1::ChunkSummary& summary = newest->summary();
   const bool written = summary.version_epoch() >= group.epoch();
   const bool complete = summary.present_blocks() >= BlocksInBackup(file, newest->index());

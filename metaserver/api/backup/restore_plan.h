@@ -29,6 +29,9 @@ struct ChunkVerdict {
 
 uint32_t BlocksInBackup(const v1::InodeRecord& file, uint32_t index);
 
+// REQUIRES: `copies` is not empty.
+const v1::StoredChunk& NewestCopy(const ChunkCopies& copies);
+
 // `group` is the chunk's group as the backup has it. REQUIRES: there is a copy.
 ChunkVerdict JudgeChunk(const v1::InodeRecord& file, const v1::PlacementGroup& group,
                         const ChunkCopies& copies);

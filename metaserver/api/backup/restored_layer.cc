@@ -30,11 +30,9 @@ Result<std::map<InodeId, Row>> LoadSomeRows(const ReadView& view, const std::str
   return rows;
 }
 
-// Returns whether every copy still has as many blocks as one of the layer's files shows.
+// Returns whether the newest copy still has as many blocks as one of the layer's files shows.
 Result<bool> IsWholeForAHolder(const ReadView& view, InodeId layer, const ChunkCopies& copies) {
-  uint32_t present = UINT32_MAX;
-  for (const auto& [disk, copy] : copies)
-    present = std::min(present, copy.summary().present_blocks());
+  const uint32_t present = NewestCopy(copies).summary().present_blocks();
   ASSIGN_OR_RETURN(const std::vector<LayerUser> holders, FindLayerHolders(view, layer));
   for (const LayerUser& holder : holders) {
     ASSIGN_OR_RETURN(const std::optional<v1::InodeRecord> row, FindHoldingRow(view, holder));

@@ -450,6 +450,7 @@ def a_restore_names_what_was_folded_or_removed_since_the_backup():
         assert {"/top/.snapshots/older/removed", "/top/.snapshots/older/replaced",
                 "/top/.snapshots/newer/replaced", "/top/grown"} <= listed, listed
         assert "/top/same" not in listed
+        assert len(listed) == len(report["affected_files"]), report
         top = mount_again(c) / "top"
         assert describe(top) == live
         os.truncate(top / "appended", 10 * BLOCK)
@@ -462,9 +463,11 @@ def a_restore_names_what_was_folded_or_removed_since_the_backup():
 
 
 def a_clone_survives_a_restore_after_the_removal_of_its_source():
-    with hand_made_cluster(metaservers=1) as c:
+    with hand_made_cluster(metaservers=1, chunkservers=3, copies=3) as c:
         top = make_top(c)
         data = os.urandom(20_000)
+        write_at(top / "source", 0, data[:2 * BLOCK])
+        c.kill("chunk", 3)  # It keeps a shorter replica.
         write_at(top / "source", 0, data)
         run(CAIRN, "clone", top / "source", top / "clone")
         backup(c, "save", c.root / "saved")
@@ -503,6 +506,22 @@ def a_snapshot_can_be_removed_from_full_disks():
         assert_sound(c)
 
 
+def a_leader_stops_without_waiting_for_hung_disks():
+    with cluster(**SMALL) as c:
+        top = make_top(c)
+        write_at(top / "file", 0, bytes(MIB))
+        take(top, "one")
+        write_at(top / "file", 0, b"new")
+        c.pause("chunk", 1)
+        # The leader asks the disk what the removal would free.
+        run("timeout", "1", CAIRN, "snapshot", "rm", top, "one", "--dry-run", check=False)
+        began = time.monotonic()
+        c.stop("meta", 1)
+        assert time.monotonic() - began < 4
+        c.resume("chunk", 1)
+        c.start("meta", 1)
+
+
 if __name__ == "__main__":
     main(removing_snapshots_frees_what_the_dry_run_says,
          room_and_rows_return_after_the_last_removal, room_and_rows_return_although_leaders_die,
@@ -517,4 +536,5 @@ if __name__ == "__main__":
          a_restore_brings_snapshots_back_without_what_was_written_later,
          a_clone_survives_a_restore_after_the_removal_of_its_source,
          a_restore_names_what_was_folded_or_removed_since_the_backup,
-         a_snapshot_can_be_removed_from_full_disks)
+         a_snapshot_can_be_removed_from_full_disks,
+         a_leader_stops_without_waiting_for_hung_disks)
