@@ -26,7 +26,7 @@ RetainedSpace::RetainedSpace(ScanParts parts, Eras& eras, HeldSpace& held,
 }
 
 Status RetainedSpace::MeasureSnapshots() {
-  ASSIGN_OR_RETURN(HeldSpace::Bytes bytes, MeasureSnapshotSpace(parts_, snapshot_scan_));
+  ASSIGN_OR_RETURN(HeldSpace::Bytes bytes, MeasureSnapshotSpace(parts_, snapshot_scan_, held_));
   held_.Set(std::move(bytes));
   if (!parts_.state.Serves()) held_.Set(std::nullopt);  // The term has ended during the scan.
   return OkStatus();

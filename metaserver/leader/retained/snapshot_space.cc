@@ -28,8 +28,10 @@ bool IsRetainedViewer(const LayerViewer& viewer) {
 
 }  // namespace
 
-Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const PacedScan& scan) {
+Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const PacedScan& scan,
+                                              const HeldSpace& earlier) {
   HeldSpace::Bytes held;
+  HeldSpace::Bytes least;
   const auto measure = [&](const ReadView& view,
                            const PacedScan::Page<v1::LayerRecord>& page) -> Status {
     std::vector<InodeId> directories;
@@ -50,11 +52,13 @@ Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const Pace
         CountHiddenBlocks(*map, parts.fold, prunes, [&] { return scan.IsWanted(); });
     for (size_t i = 0; i < prunes.size(); ++i) {
       held[directories[i]] += hidden[i].size_bytes * CopiesOf(*map, prunes[i].layout);
+      if (!hidden[i].is_complete) least[directories[i]] = earlier.Of(directories[i]).value_or(0);
     }
     return OkStatus();
   };
   RETURN_IF_ERROR(scan.ForEachPage<v1::LayerRecord>(schema::kLayerPrefix,
                                                     std::string(schema::kLayerPrefix), measure));
+  for (const auto& [directory, bytes] : least) held[directory] = std::max(held[directory], bytes);
   return held;
 }
 

@@ -6,8 +6,9 @@
 
 namespace cairn {
 
-// Blocks that snapshots of several directories hold count for one of them. Blocks on disks that do
-// not answer are left out.
-Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const PacedScan& scan);
+// Blocks that snapshots of several directories hold count for one of them. While its disks do not
+// answer, a directory keeps at least its `earlier` figure.
+Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const PacedScan& scan,
+                                              const HeldSpace& earlier);
 
 }  // namespace cairn

@@ -10,9 +10,11 @@ import sqlite3
 import subprocess
 import sys
 import threading
+import time
 
 from accounting.books_test import CAIRN, SMALL, USER, cairn
 from harness import cluster, main, run, sha256, wait_until
+from http_pages import metrics, origins
 from snapshots.restore_in_place_test import fits, snapshot
 from snapshots.trash_test import MIB, as_user, fill, free_mebibytes, held, listed, trash
 
@@ -157,6 +159,14 @@ def appended_chunks_are_not_copied_and_unseen_blocks_are_freed():
 
         wait_until(lambda: held_by_snapshots() == (str(top), str(6 * MIB)), 60, "the measurement")
         assert "6.0 MiB are held only by snapshots" in c.cairn("df").stdout
+        c.kill("chunk", 1)
+        killed = time.monotonic()
+        (c.mount / "change").mkdir()
+        age = 'cairn_task_last_run_age_seconds{task="snapshot-space"}'
+        wait_until(lambda: time.monotonic() - killed > metrics(origins(c)["meta1"])[age], 60,
+                   "a measurement without the disk")
+        assert held_by_snapshots() == (str(top), str(6 * MIB))
+        c.start("chunk", 1)
         snapshot("rm", top, "early")
         wait_until(lambda: is_merged(top / "log") and stored_mib(c) - empty < 20 + 2 + 16 + 1
                    and os.fstat(appended).st_nlink < 2, 120, "the space")
