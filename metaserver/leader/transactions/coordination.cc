@@ -14,8 +14,10 @@ constexpr uint64_t kSecondsPerClockCheck = 10;
 Coordination::Coordination(const Transactor::Parts& parts, TaskScheduler& tasks)
     : state_(parts.state),
       transactor_(parts),
-      expirer_(parts.state, transactor_, parts.sessions.clock(),
-               [this](Duration delay) { expiry_task_.RunWithin(delay); }),
+      expirer_(
+          parts.state, transactor_, parts.sessions.clock(),
+          [this](Duration delay) { expiry_task_.RunWithin(delay); },
+          [this](const Status& error) { expiry_task_.NoteError(error); }),
       waiters_(parts.state, parts.sessions.clock(),
                [this](Duration delay) { waiters_task_.RunWithin(delay); }),
       freshness_(parts.state, parts.sessions.clock()),

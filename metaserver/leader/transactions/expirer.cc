@@ -124,6 +124,7 @@ Duration Expirer::CollectDue(const ReadView& view, v1::TimerKind kind, uint64_t 
       view, schema::TimerPrefix(static_cast<uint32_t>(kind)), from, collect);
   if (!scanned.ok()) {
     LOG_WARN("cannot read expiry timers error={}", scanned);
+    failed_(scanned);
     return kPauseAfterFailedBatch;
   }
   earliest = first;
@@ -184,6 +185,7 @@ void Expirer::Begin(const Lane& lane, v1::TransactCommand batch) {
     if (!response && state_.Serves()) {
       LOG_WARN("cannot process expiry timers, retrying directory={} error={}", lane.second,
                response.error());
+      failed_(response.error());
     }
     {
       absl::MutexLock lock(&mu_);

@@ -21,10 +21,15 @@ inline constexpr Duration kThawMargin = std::chrono::seconds(5);
 // Thread-safe, but only one thread at a time calls RunOnce().
 class Expirer {
  public:
-  // `wake` is to have RunOnce() called within a time, and must not block.
+  // `wake` is to have RunOnce() called within a time, and `failed` gets each error. Neither may
+  // block.
   Expirer(ReplicatedState& state, Transactor& transactor, const Clock& clock,
-          std::function<void(Duration)> wake)
-      : state_(state), transactor_(transactor), clock_(clock), wake_(std::move(wake)) {}
+          std::function<void(Duration)> wake, std::function<void(const Status&)> failed)
+      : state_(state),
+        transactor_(transactor),
+        clock_(clock),
+        wake_(std::move(wake)),
+        failed_(std::move(failed)) {}
 
   // Call it when views show the timer.
   void NoteTimer(const TimerChange& timer);
@@ -52,6 +57,7 @@ class Expirer {
   Transactor& transactor_;
   const Clock& clock_;
   const std::function<void(Duration)> wake_;
+  const std::function<void(const Status&)> failed_;
 
   // These are confined to RunOnce().
   Term term_;
