@@ -11,6 +11,7 @@
 #include "metaserver/machine/quotas/standing.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/past_view.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/find_inode.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
@@ -58,12 +59,12 @@ std::map<InodeId, std::set<InodeId>> FindPathsFrom(const ReadView& view, InodeId
                                                    const std::set<InodeId>& all) {
   std::map<InodeId, std::set<InodeId>> children;
   std::set<InodeId> seen;
-  for (InodeId at : all) {
+  for (const InodeId start : all) {
     std::vector<InodeId> path;
-    while (at != top && at != kRootInode && seen.insert(at).second) {
-      path.push_back(at);
-      at = InodeId(LoadDirectory(view, at).value_or(v1::InodeRecord()).parent());
-    }
+    AncestorWalk walk(view, start);
+    for (; walk.id() != top && seen.insert(walk.id()).second && walk.LoadDirectory(); walk.Up())
+      path.push_back(walk.id());
+    InodeId at = walk.id();
     if (at != top && !children.contains(at)) continue;
     for (; !path.empty(); path.pop_back())
       children[std::exchange(at, path.back())].insert(path.back());
