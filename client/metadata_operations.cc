@@ -395,6 +395,7 @@ Result<Entry> MetadataOperations::Link(const Identity& who, InodeId inode, Inode
   const FileStatePtr file = mount_.files.Find(inode);
   const bool is_first_name = file != nullptr && file->writer().CommittedAttributes().links() == 0;
   if (is_first_name) RETURN_IF_ERROR(FlushIfQuotas(inode));
+  if (file != nullptr) file->writer().BeforeNewName();
   v1::LinkRequest request;
   *request.mutable_caller() = ToCaller(who);
   request.set_inode(inode.value);
@@ -560,6 +561,9 @@ Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::stri
   request.set_new_name(std::string(new_name));
   request.set_flags(flags);
   ASSIGN_OR_RETURN(const bool changes_quotas, FlushBeforeMoving(who, request));
+  if (const std::optional<DelegatedName> known = FindKnownName(parent, name)) {
+    if (const FileStatePtr file = mount_.files.Find(known->child)) file->writer().BeforeNewName();
+  }
   const auto source = mount_.cache.BeforeChange(parent, name);
   const auto target = mount_.cache.BeforeChange(new_parent, new_name);
   ASSIGN_OR_RETURN(const auto removed,

@@ -187,6 +187,8 @@ class FileWriter final : public ReadableFile {
   // A descriptor is closed. If the file has one handle, no write is likely to follow, so the commit
   // of a small file `may_end_intent`. Returns whether the file is small.
   bool OnClose(bool may_end_intent = true);
+  // Begins such an intent again if the file is still open, so that it does not arrive as complete.
+  void BeforeNewName();
   void RemoveHandle();
   // The handle is read-only. It keeps no write intent alive, and ends with RemoveReader().
   void MakeHandleReader();

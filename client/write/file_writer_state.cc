@@ -159,6 +159,15 @@ bool FileWriter::OnClose(bool may_end_intent) {
   return contents_.FitsInline();
 }
 
+void FileWriter::BeforeNewName() {
+  {
+    absl::MutexLock lock(&mu_);
+    if (!references_.owes_event() || intent_.state() != IntentState::kNone) return;
+    references_.AddHandle();  // The last close must not overtake the request.
+  }
+  BeginIntentToTell();
+}
+
 void FileWriter::RemoveHandle() {
   absl::ReleasableMutexLock lock(&mu_);
   if (references_.TakeOwedEvent() && (intent_.ending() || intent_.state() == IntentState::kNone)) {

@@ -78,8 +78,19 @@ def an_arrival_has_a_path_that_its_watcher_can_use():
                                          "--only arrived").stdout
 
 
+def a_small_open_file_does_not_arrive_by_a_new_name():
+    with shared_host() as c:
+        watch = "cairn sync . >&2; cairn watch . --since 0 --no-follow --only arrived --exec cat"
+        for number, publish in enumerate(("mv", "ln")):
+            seen = script_as(c, ADA, f"""mkdir {number}; cd {number}; touch .a .b .c
+                exec 3>.new; seq 2 >&3; {publish} .new file; {watch}
+                echo closing; exec 3>&-; {watch}""").stdout
+            assert seen.split() == ["closing", "1", "2"], (publish, seen)
+
+
 if __name__ == "__main__":
     main(each_way_to_deliver_a_file_is_one_arrival,
          a_lagging_mount_shows_a_file_when_its_event_comes,
          names_below_a_covering_mount_are_not_reported,
-         an_arrival_has_a_path_that_its_watcher_can_use)
+         an_arrival_has_a_path_that_its_watcher_can_use,
+         a_small_open_file_does_not_arrive_by_a_new_name)
