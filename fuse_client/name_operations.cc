@@ -165,9 +165,11 @@ void Rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
   const auto look_up_target = [&] { return files.Lookup(who, InodeOf(new_parent), new_name); };
   ScopesOf(request).OnMoved(CallingActor(), look_up_source);
   if (exchanges) ScopesOf(request).OnMoved(CallingActor(), look_up_target);
-  if (flags == 0) ScopesOf(request).BeforeReplacing(who, look_up_source, look_up_target);
+  std::vector<InodeId> unmarked;
+  if (flags == 0) unmarked = ScopesOf(request).BeforeReplacing(who, look_up_source, look_up_target);
   const Status status = FileSystemOf(request).Rename(who, InodeOf(parent), name,
                                                      InodeOf(new_parent), new_name, flags);
+  if (!status.ok() && !unmarked.empty()) (void)files.MarkIncomplete(unmarked).ok();
   if (!status.ok()) return ReplyStatus(request, status);
 
   const KernelNames::Name source{InodeOf(parent), name};

@@ -69,9 +69,10 @@ class WriteScopes {
   // Marks a file that may be computed from lost bytes, before its close can announce it.
   void OnClosedOutput(InodeId file);
   // A file that replaces an intact one inherits no mark. It may be an index or a counter, which
-  // would pass the mark from each job to the next.
-  void BeforeReplacing(const Identity& who, absl::FunctionRef<Result<Entry>()> look_up_source,
-                       absl::FunctionRef<Result<Entry>()> look_up_target);
+  // would pass the mark from each job to the next. Returns the files whose mark it has cleared.
+  std::vector<InodeId> BeforeReplacing(const Identity& who,
+                                       absl::FunctionRef<Result<Entry>()> look_up_source,
+                                       absl::FunctionRef<Result<Entry>()> look_up_target);
   Moment Now(const Entry& file) {
     return {writes_, files_.CountCheckedPowerLosses(), file.is_incomplete};
   }

@@ -155,21 +155,21 @@ void WriteScopes::OnClosedOutput(InodeId file) {
   if (needs_mark) (void)files_.MarkIncomplete({file}).ok();  // The end of the job repeats it.
 }
 
-void WriteScopes::BeforeReplacing(const Identity& who,
-                                  absl::FunctionRef<Result<Entry>()> look_up_source,
-                                  absl::FunctionRef<Result<Entry>()> look_up_target) {
-  if (!has_retries_) return;
+std::vector<InodeId> WriteScopes::BeforeReplacing(
+    const Identity& who, absl::FunctionRef<Result<Entry>()> look_up_source,
+    absl::FunctionRef<Result<Entry>()> look_up_target) {
+  if (!has_retries_) return {};
   // After a loss on this mount, the mark may be the file's own.
   const auto only_inherits = [last_loss = files_.LastLoss()](const auto& scope) {
     return scope.second.last_good_write != UINT64_MAX &&
            scope.second.start.last_earlier_loss == last_loss;
   };
   absl::ReleasableMutexLock searching(&mu_);
-  if (std::none_of(scopes_.begin(), scopes_.end(), only_inherits)) return;
+  if (std::none_of(scopes_.begin(), scopes_.end(), only_inherits)) return {};
   searching.Release();
   const Result<Entry> source = look_up_source();
   const Result<Entry> target = look_up_target();
-  if (!source || !target || target->is_incomplete) return;
+  if (!source || !target || target->is_incomplete) return {};
   const InodeId file(source->attributes.st_ino);
   bool was_marked = false;
   absl::ReleasableMutexLock lock(&mu_);
@@ -180,7 +180,9 @@ void WriteScopes::BeforeReplacing(const Identity& who,
     was_marked |= std::exchange(output->second.is_marked, false);
   }
   lock.Release();
-  if (was_marked) (void)files_.AcceptIncomplete(who, file).ok();
+  if (!was_marked) return {};
+  (void)files_.AcceptIncomplete(who, file).ok();
+  return {file};
 }
 
 // rsync opens the files that it repairs, but need not read them.

@@ -139,6 +139,9 @@ def one_bad_input_fails_no_later_job():
             assert "/out" in refusal_of(c, BEN, "cairn lock run pack -- sh -c 'gzip <out >packed'")
         listed = script_as(c, BEN, "cairn sync --list-incomplete .").stdout.split()
         assert sorted(listed) == ["./out", "./packed"], listed
+        script_as(c, BEN, "mkdir ice; touch ice/old; cairn freeze ice")
+        refusal_of(c, BEN, "cairn lock run other -- sh -c 'gzip <out >kept; mv -f kept ice/old'")
+        assert "./kept" in script_as(c, BEN, "cairn sync --list-incomplete .").stdout.split()
 
 
 if __name__ == "__main__":
