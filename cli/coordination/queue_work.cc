@@ -33,6 +33,7 @@ constexpr uint32_t kIdleWorkerWaitMs = 15'000;
 // Another worker may take the delayed job that this one waits for, and nothing tells of that.
 constexpr uint32_t kLastJobsWaitMs = 1000;
 constexpr Duration kWorkerPauseAfterError = std::chrono::milliseconds(200);
+constexpr Duration kWaitForSpoolSpace = std::chrono::seconds(5);
 
 struct WorkOptions {
   std::string path;
@@ -194,7 +195,8 @@ class QueueWorker {
     ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals, witness_));
     is_asked_to_end_ = end.stop_signal != 0;
     if (const Status stored = tail.Finish(); !stored.ok()) {
-      if (!IsOversized(job, output, {ErrorCode::kNoSpace, ""})) return Fail(stored);
+      if (!IsOversized(job, output, {ErrorCode::kNoSpace, ""}) && !WasCrowdedOut(output, signals))
+        return Fail(stored);
       return JobAttempt{ExitCode::kFailed, stored.message(), is_asked_to_end_};
     }
     JobAttempt attempt{static_cast<ExitCode>(end.exit_code), CommandEndText(command, end),
@@ -268,6 +270,19 @@ class QueueWorker {
     if (!is_full || size < kMinOversizedBytes) return false;
     oversized_jobs_.insert(job.inode());
     return oversized_jobs_.size() <= kMaxOversizedJobs;
+  }
+
+  // Another job's oversized result fills $TMPDIR only until that job has failed.
+  bool WasCrowdedOut(const Descriptor& output, const HeldSignals& signals) {
+    if (!output.is_open() ||
+        std::cmp_greater_equal(::lseek(output.get(), 0, SEEK_END), kMinOversizedBytes))
+      return false;
+    const Deadline deadline = Deadline::After(kWaitForSpoolSpace);
+    while (::posix_fallocate(output.get(), 0, kMinOversizedBytes) != 0) {
+      is_asked_to_end_ |= signals.Take(kWorkerPauseAfterError).has_value();
+      if (is_asked_to_end_ || deadline.Passed()) return false;
+    }
+    return true;
   }
 
   // Returns what the job has lost, or "". An outage costs it no attempt while its time lasts.

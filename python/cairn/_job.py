@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from ._durable import UNKNOWN_HISTORY, WriteScope
 from ._duration import Seconds
-from ._errors import ConditionFailed, LockLost, OutcomeUnknown
+from ._errors import ConditionFailed, LockLost, OutcomeUnknown, Unavailable
 from ._files import read_contents
 from ._mount import Directory, Path
 from ._transaction import MOST_STEP_BYTES, Transaction, whole_seconds
@@ -44,13 +44,12 @@ class Worker:
         self.token = 0
         self.base.close()
 
-    def run(self, change: Transaction, prepare: Callable[[], None] = lambda: None) -> Message:
+    def run(self, commit: Callable[[], list[Message]]) -> Message:
         """Returns the result of the last step. After a failure the descriptor may own a job of
         which nobody knows, so it is closed."""
         self.token = 0
         try:
-            prepare()
-            return change._run()[-1]
+            return commit()[-1]
         except BaseException:
             self.give_back()
             self.queue.close()
@@ -122,7 +121,8 @@ class Job:
         """Marks the attempt as failed. The job is retried or becomes a dead letter."""
         if self._is_held():
             with contextlib.suppress(OSError, OutcomeUnknown):
-                self._worker.run(self._begin()._step("RELEASE", "", inode=self._taken["inode"]))
+                release = self._begin()._step("RELEASE", "", inode=self._taken["inode"])
+                self._worker.run(release._run)
 
     def extend(self, seconds: Seconds | None = None) -> None:
         """Resets the job's deadline to `seconds` from now (default: the queue's timeout)."""
@@ -141,12 +141,18 @@ class Job:
     def _lost(self) -> LockLost:
         return LockLost(f"this worker does not hold the job {self.path}")
 
-    def _sync(self) -> None:
+    def _sync_and_commit(self) -> list[Message]:
         try:
             if self._scope:
                 self._scope.sync()
         except OSError as error:
             self._record_failure("cannot sync the output", str(error), is_synced=True)
+            raise
+        try:
+            return self.result._run()
+        except (OSError, ConditionFailed) as error:
+            if not isinstance(error, Unavailable | TimeoutError):
+                self._record_failure("cannot commit the result", str(error), is_synced=True)
             raise
 
     def _record_failure(self, cause: str, output: str, is_synced: bool) -> None:
@@ -169,6 +175,6 @@ class Job:
         if take_next:
             self.result._step("TAKE", self._worker.place)
         try:
-            return self._worker.run(self.result, self._sync)
+            return self._worker.run(self._sync_and_commit)
         except ConditionFailed as failure:
             raise (self._lost() if failure.index == own else failure) from None

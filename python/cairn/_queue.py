@@ -143,7 +143,7 @@ class Queue:
         is_ready = not taken and _has_job(worker.queue.call(FILES_GET_QUEUE, {}))
         while "token" not in taken:
             if is_ready:
-                taken = worker.run(Transaction(worker.base)._step("TAKE", self._place))
+                taken = worker.run(Transaction(worker.base)._step("TAKE", self._place)._run)
                 is_ready = "token" not in taken and _has_job(worker.queue.call(FILES_GET_QUEUE, {}))
             elif (left := deadline - time.monotonic()) > 0:
                 is_ready = _has_job(worker.queue.wait(FILES_GET_QUEUE, {}, left))

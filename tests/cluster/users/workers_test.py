@@ -217,6 +217,26 @@ def a_result_waits_for_space_and_leaves_no_partial_copy():
         assert os.listdir(c.mount / "r") == ["job"]
 
 
+def a_spool_directory_that_is_full_for_a_moment_does_not_end_the_worker():
+    with shared_host() as c:
+        (c.mount / "work").write_text("""
+            [ "$CAIRN_JOB_ATTEMPT" = 1 ] || exec echo result
+            cat /dev/zero >spool/other; yes; rm spool/other""")
+        script_as(c, 0, """mkdir spool r; cairn queue create q; cairn queue put q --name job x
+            unshare -m sh -c 'mount -t tmpfs -o size=2M none spool; TMPDIR=spool exec "$@"' sh \
+                cairn queue work q --results r --until-empty -- sh work""")
+        assert (c.mount / "r/job").read_text() == "result\n"
+
+
+def a_dead_letter_says_why_its_python_result_was_refused():
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q --attempts 1; cairn queue put q --name job x")
+        refusal_of(c, ADA, """python3 -c 'import cairn
+with cairn.Queue("q", base=".").take() as job: job.result.put("missing/out", "")'""")
+        wait_until((c.mount / "q/.dead/job").exists, 30, "the dead letter")
+        assert "cannot commit the result" in script_as(c, ADA, "cairn queue dead q").stdout
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -230,4 +250,6 @@ if __name__ == "__main__":
          no_user_can_take_the_name_of_the_dead_letters,
          a_result_after_the_acknowledgement_is_refused,
          a_small_job_that_is_still_open_is_not_ready_after_a_rename,
-         a_result_waits_for_space_and_leaves_no_partial_copy)
+         a_result_waits_for_space_and_leaves_no_partial_copy,
+         a_spool_directory_that_is_full_for_a_moment_does_not_end_the_worker,
+         a_dead_letter_says_why_its_python_result_was_refused)
