@@ -16,6 +16,9 @@ namespace {
 constexpr size_t kMostRunningSchedules = 64;
 constexpr Duration kShortestScheduleGap = std::chrono::seconds(1);
 constexpr Duration kScheduleRetry = std::chrono::seconds(30);
+// A new leader learns the free space from heartbeats.
+constexpr Duration kWaitForHeartbeats = std::chrono::seconds(2);
+constexpr Duration kLongestWaitForHeartbeats = std::chrono::seconds(10);
 constexpr uint64_t kLeastFreePercent = 5;
 
 Duration IntervalOf(const v1::SnapshotSchedule& schedule) {
@@ -37,6 +40,7 @@ Duration TimeUntilNext(const std::vector<v1::SnapshotRow>& snapshots,
 
 void Schedules::Load() {
   numbers_.clear();
+  loaded_at_ = parts_.clock.Now();
   {
     absl::MutexLock lock(&mu_);
     troubles_.clear();
@@ -106,6 +110,10 @@ Status Schedules::CheckMayRun(const Round& round) const {
 }
 
 void Schedules::Run(const Round& round) {
+  if (parts_.clock.Now() < loaded_at_ + kLongestWaitForHeartbeats &&
+      parts_.space.CurrentSpace().value_or(ClusterSpace::Space()).total_bytes == 0) {
+    return parts_.loop.RunAfter(kWaitForHeartbeats, [this, round] { Plan(round); });
+  }
   const Status may = CheckMayRun(round);
   if (may.code() == ErrorCode::kNotFound) return Drop(round.directory);
   ++running_;

@@ -55,6 +55,7 @@ class Schedules {
   uint64_t last_number_ = 0;
   std::deque<Round> waiting_;  // They are due.
   size_t running_ = 0;
+  BootTime loaded_at_{};
 
   mutable absl::Mutex mu_;
   std::map<InodeId, std::string> troubles_ ABSL_GUARDED_BY(mu_);

@@ -54,9 +54,10 @@ class RecordedCall final : public ServerCall {
 
 class FakeClusterView final : public ClusterSpace, public PlacementGroups {
  public:
-  Result<Space> CurrentSpace() const override { return Space{1000, available_bytes}; }
+  Result<Space> CurrentSpace() const override { return Space{total_bytes, available_bytes}; }
   bool NearFull() const override { return near_full; }
   bool near_full = false;
+  uint64_t total_bytes = 1000;
   uint64_t available_bytes = 400;
   void Ensure(PoolId pool, std::function<void(Status)> done) override {
     done(pool == PoolId(1) ? OkStatus() : Status(Code::kNotFound, "no such pool"));

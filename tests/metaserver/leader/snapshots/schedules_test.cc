@@ -125,6 +125,19 @@ TEST_F(SchedulesTest, AFailedTryShowsInHealthAndIsRepeated) {
   EXPECT_EQ(List().schedule_trouble(), "");
 }
 
+TEST_F(SchedulesTest, ANewLeaderWaitsUntilItKnowsTheFreeSpace) {
+  cluster_.available_bytes = 0;
+  ASSERT_EQ(Schedule(Keeping(2, 3600)), Code::kOk);
+  PassSeconds(1);
+  cluster_.total_bytes = 0;
+  ChangeLeader();
+  PassSeconds(1);
+  cluster_.total_bytes = 1000;
+  PassSeconds(5);
+  EXPECT_EQ(List().snapshots_size(), 0);
+  EXPECT_EQ(List().schedule_trouble(), "the cluster is more than 95 % full");
+}
+
 TEST_F(SchedulesTest, OneThatCannotTakeASnapshotStillPrunes) {
   ASSERT_EQ(Schedule(Keeping(3, 10)), Code::kOk);
   PassSeconds(25);
