@@ -82,6 +82,7 @@ Status RestoreScan::Begin() {
 }
 
 Status RestoreScan::Step() {
+  if (!unreported_.empty()) return ReportNextHolder();
   if (next_layer_ == layers_.size() && next_number_) {
     layers_.clear();
     next_layer_ = 0;
@@ -146,18 +147,33 @@ Status RestoreScan::FinishLayer(RestoredLayer& layer) {
   page_.set_files_checked(page_.files_checked() + 1);
   const std::optional<v1::RestoredFile> result = layer.Finish(folded_, cuts_);
   if (!result) return OkStatus();
-  const std::unique_ptr<ReadView> view = parts_.state->View();
-  ASSIGN_OR_RETURN(const std::vector<LayerUser> holders, FindLayerHolders(*view, layer.number()));
+  ASSIGN_OR_RETURN(const std::vector<LayerUser> holders,
+                   FindLayerHolders(*parts_.state->View(), layer.number(), SIZE_MAX));
   if (holders.empty()) *page_.add_affected_files() = *result;
   for (const LayerUser& holder : holders) {
-    v1::RestoredFile& file = *page_.add_affected_files() = *result;
-    file.set_inode(holder.id.value);
-    if (holder.kind != LayerUser::Kind::kFile) {
-      file.set_path(PathOfHolder(*view, holder));
-    } else if (layer.is_frozen()) {
+    if (holder.kind == LayerUser::Kind::kFile && layer.is_frozen())
       files_over_changes_.insert(holder.id);
-    }
   }
+  damage_ = *result;
+  unreported_.assign(holders.rbegin(), holders.rend());
+  return OkStatus();
+}
+
+Status RestoreScan::ReportNextHolder() {
+  const LayerUser holder = unreported_.back();
+  unreported_.pop_back();
+  const auto add = [&](const std::string& path) {
+    v1::RestoredFile& file = *page_.add_affected_files() = damage_;
+    file.set_inode(holder.id.value);
+    file.set_path(path);
+  };
+  const std::unique_ptr<ReadView> view = parts_.state->View();
+  const bool is_live = holder.kind == LayerUser::Kind::kFile;
+  add(is_live ? "" : PathOfHolder(*view, holder));
+  if (!is_live) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<InodeId> versions, FindUnchangedInSnapshots(*view, holder.id));
+  for (const InodeId version : versions)
+    add(PathOfHolder(*view, {LayerUser::Kind::kFile, version}));
   return OkStatus();
 }
 

@@ -14,6 +14,7 @@
 #include "metaserver/api/backup/restored_layer.h"
 #include "metaserver/leader/disks/metadata_guard.h"
 #include "metaserver/leader/disks/server_registry.h"
+#include "metaserver/machine/rows/layer_rows.h"
 #include "metaserver/runtime/map_cache.h"
 #include "metaserver/runtime/replicated_state.h"
 
@@ -50,6 +51,7 @@ class RestoreScan {
   void CountOrphan();
   Status CompareWithLayer(RestoredLayer& layer);
   Status FinishLayer(RestoredLayer& layer);
+  Status ReportNextHolder();
   void NameFiles();
   Status ApplyPage();
   Status Finish();
@@ -66,6 +68,8 @@ class RestoreScan {
   size_t next_layer_ = 0;
   std::optional<InodeId> next_number_ = InodeId();  // It follows those, and is unset at the end.
   FoldedChunks folded_;
+  v1::RestoredFile damage_;            // of the last affected layer
+  std::vector<LayerUser> unreported_;  // Its holders may fill many pages.
   // A frozen layer may have bytes past their sizes now. They are cut when their tops are judged.
   std::set<InodeId> files_over_changes_;
   std::map<PgId, GroupTally> tallies_;

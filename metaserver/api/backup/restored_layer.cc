@@ -91,7 +91,7 @@ Status RestoredLayer::Describe(const ReadView& view, const v1::InodeRecord* inod
 Result<bool> RestoredLayer::IsWantedAbove(const ReadView& view, uint32_t index) {
   if (wanted_above_) return RunsHold(*wanted_above_, index);
   ChunkRuns wanted;
-  ASSIGN_OR_RETURN(const std::vector<LayerUser> holders, FindLayerHolders(view, number_));
+  ASSIGN_OR_RETURN(const std::vector<LayerUser> holders, FindLayerHolders(view, number_, SIZE_MAX));
   for (const LayerUser& holder : holders) {
     ASSIGN_OR_RETURN(const std::optional<v1::InodeRecord> row, FindHoldingRow(view, holder));
     if (row) AddRuns(wanted, row->file().runs());

@@ -5,6 +5,7 @@
 
 #include "common/printable.h"
 #include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/rows/name_rows.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/trash_rows.h"
 #include "namespace/rows/ancestor_walk.h"
@@ -13,8 +14,6 @@
 
 namespace cairn {
 namespace {
-
-constexpr size_t kMostHolderRows = 4000;
 
 std::string SavedInodeKey(const LayerUser& user) {
   return SavedRowKey(schema::InodeKey(user.id), user.serial);
@@ -60,14 +59,15 @@ std::string ClimbToRoot(const ReadView& view, InodeId inode, bool is_trashed) {
 
 }  // namespace
 
-Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId layer) {
+Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId layer,
+                                                size_t most_rows) {
   std::vector<LayerUser> holders;
   ASSIGN_OR_RETURN(const std::optional<v1::LayerRecord> record, FindLayer(view, layer));
   if (!record || record->state() == v1::LayerRecord::TOP) {
     holders.push_back({LayerUser::Kind::kFile, record ? InodeId(record->inode()) : layer});
     return holders;
   }
-  size_t left = kMostHolderRows;
+  size_t left = most_rows;
   for (std::deque<InodeId> open{layer}; !open.empty() && left > 0; open.pop_front()) {
     ASSIGN_OR_RETURN(const std::vector<LayerUser> users, FindLayerUsers(view, open.front(), left));
     left -= users.size();
@@ -77,6 +77,27 @@ Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId la
   }
   std::ranges::stable_sort(holders, {}, &LayerUser::kind);
   return holders;
+}
+
+Result<std::vector<InodeId>> FindUnchangedInSnapshots(const ReadView& view, InodeId file) {
+  std::vector<InodeId> found;
+  ASSIGN_OR_RETURN(const auto live, FindInodeRow(view, file));
+  if (!live) return found;
+  ASSIGN_OR_RETURN(const std::vector<InodeId> parents, FindAllParents(view, *live));
+  std::set<InodeId> seen;
+  for (const InodeId parent : parents) {
+    for (AncestorWalk at(view, parent, &seen); at; at.Up()) {
+      RETURN_IF_ERROR(at.FindInode());
+      ASSIGN_OR_RETURN(const auto snapshots, FindSnapshots(view, at.id()));
+      const auto newest = std::find_if(snapshots.rbegin(), snapshots.rend(), IsShown);
+      if (newest == snapshots.rend()) continue;
+      const InodeId number = InodeInSlot(newest->slot(), file);
+      const auto past = FindInodeRow(view, number).value_or(std::nullopt);
+      if (past && past->attributes().version() == live->attributes().version())
+        found.push_back(number);
+    }
+  }
+  return found;
 }
 
 Result<std::optional<v1::InodeRecord>> FindHoldingRow(const ReadView& view, const LayerUser& user) {

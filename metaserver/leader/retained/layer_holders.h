@@ -14,8 +14,13 @@ namespace cairn {
 inline constexpr size_t kMostPathBytes = 255;
 
 // Returns the users of the layer and of all above it that are no layers themselves, the live files
-// first. It gives up after a few thousand rows. The top layer of a file has that file.
-Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId layer);
+// first. It gives up after `most_rows`. The top layer of a file has that file.
+Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId layer,
+                                                size_t most_rows = 4000);
+
+// A snapshot has no row of its own for an unchanged file. Returns the live file's number in the
+// newest snapshot of each ancestor, if it is unchanged there. `view` must be a PastView.
+Result<std::vector<InodeId>> FindUnchangedInSnapshots(const ReadView& view, InodeId file);
 
 // Returns the row through which a file, a snapshot or the trash uses a layer, if it exists.
 Result<std::optional<v1::InodeRecord>> FindHoldingRow(const ReadView& view, const LayerUser& user);

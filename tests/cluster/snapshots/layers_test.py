@@ -522,6 +522,26 @@ def a_leader_stops_without_waiting_for_hung_disks():
         c.start("meta", 1)
 
 
+def a_restore_lists_every_clone_and_the_snapshot_of_an_unchanged_file():
+    with hand_made_cluster(metaservers=1) as c:
+        top = make_top(c)
+        for directory in ("clones", "kept"):
+            (top / directory).mkdir()
+            write_at(top / directory / "file", 0, os.urandom(2 * BLOCK))
+        for number in range(12):
+            run(CAIRN, "clone", top / "clones", top / "copy")
+            (top / "copy").rename(top / f"clones/{number}")
+        take(top / "kept", "one")
+        backup(c, "save", c.root / "saved")
+        snapshot("rm", top / "kept", "one")
+        run("rm", "-r", top / "clones", top / "kept/file")
+        wait_until(lambda: not c.chunk_files(1), 60, "the chunks to go")
+        report = restore_into(c, c.root / "saved", code=7)
+        listed = {file["path"] for file in report["affected_files"]}
+        assert {"/top/kept/file", "/top/kept/.snapshots/one/file"} <= listed
+        assert len(listed) == 2 ** 12 + 2, len(listed)
+
+
 if __name__ == "__main__":
     main(removing_snapshots_frees_what_the_dry_run_says,
          room_and_rows_return_after_the_last_removal, room_and_rows_return_although_leaders_die,
@@ -537,4 +557,5 @@ if __name__ == "__main__":
          a_clone_survives_a_restore_after_the_removal_of_its_source,
          a_restore_names_what_was_folded_or_removed_since_the_backup,
          a_snapshot_can_be_removed_from_full_disks,
-         a_leader_stops_without_waiting_for_hung_disks)
+         a_leader_stops_without_waiting_for_hung_disks,
+         a_restore_lists_every_clone_and_the_snapshot_of_an_unchanged_file)
