@@ -25,6 +25,8 @@ constexpr int kMaxLookups = 8;
 // After this time, the attributes of an open file are shown without a lease.
 constexpr Duration kAttributeLeaseTimeout = std::chrono::seconds(1);
 constexpr Duration kFlushBeforeMoveTime = std::chrono::seconds(10);
+// Short, because the kernel holds up other users' renames meanwhile.
+constexpr Duration kCommitBeforeArrivalTime = std::chrono::seconds(1);
 
 template <typename Request>
 uint64_t ParentOf(const Request& request) {
@@ -527,6 +529,20 @@ Result<bool> MetadataOperations::FlushBeforeMoving(const Identity& who,
   return true;
 }
 
+void MetadataOperations::PrepareArrival(InodeId moved) {
+  if (const FileStatePtr file = mount_.files.Find(moved)) return file->writer().BeforeNewName();
+  const std::optional<v1::Attributes> attributes = mount_.cache.FindAttributes(moved);
+  if (attributes && !S_ISDIR(attributes->mode())) return;
+  std::vector<std::pair<std::shared_ptr<FileWriter>, uint64_t>> flushes;
+  for (const auto& file : mount_.files.Dirty()) {
+    if (!file->HasHandles() &&
+        std::ranges::count(mount_.session.names().Ancestry(file->id()), moved) > 0)
+      flushes.emplace_back(file, file->StartFlush());
+  }
+  const Deadline deadline = Deadline::After(kCommitBeforeArrivalTime);
+  for (const auto& [file, write] : flushes) (void)file->AwaitCommittedUntil(write, deadline).ok();
+}
+
 void MetadataOperations::NoteMoved(const v1::RemovedResponse& moved, InodeId parent,
                                    InodeId new_parent, bool changes_quotas) {
   for (const v1::Witness& witness : moved.also()) {
@@ -561,9 +577,8 @@ Status MetadataOperations::Rename(const Identity& who, InodeId parent, std::stri
   request.set_new_name(std::string(new_name));
   request.set_flags(flags);
   ASSIGN_OR_RETURN(const bool changes_quotas, FlushBeforeMoving(who, request));
-  if (const std::optional<DelegatedName> known = FindKnownName(parent, name)) {
-    if (const FileStatePtr file = mount_.files.Find(known->child)) file->writer().BeforeNewName();
-  }
+  if (const std::optional<DelegatedName> known = FindKnownName(parent, name))
+    PrepareArrival(known->child);
   const auto source = mount_.cache.BeforeChange(parent, name);
   const auto target = mount_.cache.BeforeChange(new_parent, new_name);
   ASSIGN_OR_RETURN(const auto removed,

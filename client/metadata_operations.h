@@ -104,6 +104,8 @@ class MetadataOperations {
   // The second returns whether the two directories lie under different quotas.
   Status FlushIfQuotas(InodeId inode);
   Result<bool> FlushBeforeMoving(const Identity& who, const v1::RenameRequest& request);
+  // For the change feed: an open file must not arrive, and a tree's closed files arrive with it.
+  void PrepareArrival(InodeId moved);
   void NoteMoved(const v1::RemovedResponse& moved, InodeId parent, InodeId new_parent,
                  bool changes_quotas);
 

@@ -18,6 +18,7 @@
 #include "metaserver/machine/usage/incomplete_links.h"
 #include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/rows.h"
+#include "namespace/rows/scan_rows.h"
 #include "permissions/access.h"
 
 namespace cairn {
@@ -205,16 +206,59 @@ class FeedPage {
     const InodeId inode(change.inode());
     const auto entry = LoadEntry(view_, InodeId(directory), name);
     if (!entry || entry->inode() != inode.value) return false;
-    if (const Result<v1::InodeRecord> file = LoadInode(view_, inode)) {
-      const bool may_be_open = file->attributes().size() != change.size();
-      if (HasIncomplete(view_, *file) || (may_be_open && HasWriter(view_, inode).value_or(false)))
-        return false;
-    }
+    const v1::InodeRecord file = LoadInode(view_, inode).value_or(v1::InodeRecord());
+    const bool may_be_open = file.attributes().size() != change.size();
+    if (may_be_open && HasWriter(view_, inode).value_or(false)) return false;
     change.set_kind(v1::CHANGE_ARRIVED);
     change.set_path(place->prefix + name);
     change.clear_from();
-    Append(std::move(change), time);
-    return true;
+    const int told = response_.changes_size();
+    AppendIntactParts(file, std::move(change), time);
+    return response_.changes_size() > told;
+  }
+
+  // Incomplete files arrive when they are repaired, and no later event would report the rest of
+  // their tree. A directory with too many entries for one reply arrives whole.
+  void AppendIntactParts(const v1::InodeRecord& top, v1::Change change, const v1::Time& time) {
+    std::vector<std::pair<v1::InodeRecord, v1::Change>> pending{{top, std::move(change)}};
+    for (size_t bytes = 0; !pending.empty();) {
+      const auto [inode, part] = std::move(pending.back());
+      pending.pop_back();
+      const size_t known = pending.size();
+      const auto add = [&, &parent = part](std::string_view, const v1::DentryRecord& entry) {
+        AddPart(parent, entry, pending);
+        bytes += kBytesPerChange + parent.path().size() + entry.name().size();
+        return bytes < kMostReplyBytes;
+      };
+      if (HasIncomplete(view_, inode)) {
+        if (!MayList(inode)) continue;
+        const Status listed =
+            ScanRows<v1::DentryRecord>(view_, schema::DentryPrefix(InodeId(part.inode())), add);
+        if (listed.ok() && bytes < kMostReplyBytes) continue;
+        pending.resize(known);
+      }
+      Append(part, time);
+    }
+  }
+
+  bool MayList(const v1::InodeRecord& inode) const {
+    return IsDirectory(inode) &&
+           std::ranges::count(request_.hidden_directories(), inode.attributes().inode()) == 0 &&
+           CheckAccess(inode.attributes(), request_.caller(), kMayRead | kMayExecute).ok();
+  }
+
+  void AddPart(const v1::Change& parent, const v1::DentryRecord& entry,
+               std::vector<std::pair<v1::InodeRecord, v1::Change>>& parts) {
+    steps_ += kStepsPerDirectory;
+    const InodeId id(entry.inode());
+    const Result<v1::InodeRecord> inode = LoadInode(view_, id);
+    if (!inode || (!IsDirectory(*inode) && !IsRegularFile(*inode))) return;
+    if (IsTemporaryPath(entry.name()) || HasWriter(view_, id).value_or(false)) return;
+    v1::Change& part = parts.emplace_back(*inode, parent).second;
+    part.set_path(parent.path() + "/" + entry.name());
+    part.set_inode(id.value);
+    part.set_mode(inode->attributes().mode());
+    part.set_size(inode->attributes().size());
   }
 
   void Tell(const v1::FeedEvent& event, const v1::Time& time) {

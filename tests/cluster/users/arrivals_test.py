@@ -88,9 +88,18 @@ def a_small_open_file_does_not_arrive_by_a_new_name():
             assert seen.split() == ["closing", "1", "2"], (publish, seen)
 
 
+def the_closed_files_of_a_fresh_tree_arrive_only_with_it():
+    with shared_host() as c:
+        seen = script_as(c, ADA, """mkdir in; seq 30000 >placed; sync placed
+            for n in 1 2 3 4 5; do mkdir t; seq 30000 >t/f; ls t >&2; mv t in/$n; done
+            cairn sync . >&2; cairn watch in --since 0 --no-follow --only arrived --exec echo""")
+        assert seen.stdout.split() == [f"in/{n}" for n in range(1, 6)], seen.stdout
+
+
 if __name__ == "__main__":
     main(each_way_to_deliver_a_file_is_one_arrival,
          a_lagging_mount_shows_a_file_when_its_event_comes,
          names_below_a_covering_mount_are_not_reported,
          an_arrival_has_a_path_that_its_watcher_can_use,
-         a_small_open_file_does_not_arrive_by_a_new_name)
+         a_small_open_file_does_not_arrive_by_a_new_name,
+         the_closed_files_of_a_fresh_tree_arrive_only_with_it)
