@@ -237,6 +237,14 @@ with cairn.Queue("q", base=".").take() as job: job.result.put("missing/out", "")
         assert "cannot commit the result" in script_as(c, ADA, "cairn queue dead q").stdout
 
 
+def a_result_block_commits_only_with_the_acknowledgement():
+    with shared_host() as c:
+        script_as(c, ADA, """cairn queue create q; cairn queue put q x; python3 -c 'import cairn, os
+with cairn.Queue("q", base=".").take() as job:
+    with job.result as result: result.put("done", "")
+    assert not os.path.exists("done")'; test -e done""")
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -252,4 +260,5 @@ if __name__ == "__main__":
          a_small_job_that_is_still_open_is_not_ready_after_a_rename,
          a_result_waits_for_space_and_leaves_no_partial_copy,
          a_spool_directory_that_is_full_for_a_moment_does_not_end_the_worker,
-         a_dead_letter_says_why_its_python_result_was_refused)
+         a_dead_letter_says_why_its_python_result_was_refused,
+         a_result_block_commits_only_with_the_acknowledgement)
