@@ -5,6 +5,7 @@ request_gate.cc holds each request of the main thread, so these races are lost e
 import contextlib
 import ctypes
 import errno
+import faulthandler
 import os
 import pathlib
 import shutil
@@ -60,6 +61,7 @@ class Gate:
 
 @contextlib.contextmanager
 def gated_cluster():
+    faulthandler.dump_traceback_later(300)  # A held request has no timeout.
     with cluster(meta=1, chunkservers=1, copies=1) as c:
         c.root.chmod(0o755)
         (c.mount / "other").touch()
