@@ -61,7 +61,15 @@ bool EarlierOutputs::IsSuspect(const Entry& entry) const {
   return includes_any_ && (is_own || IsQueued()) && !IsOlderThan(entry, job_file_);
 }
 
+// Such a holder of the lock could neither rewrite the file nor accept it.
+bool EarlierOutputs::IsOfAnotherUsersCommand(const Entry& entry) const {
+  const absl::MutexLock lock(&mu_);
+  return lock_file_ != InodeId() && !(repeats_work_ && own_.job == last_.job) && uid_ != 0 &&
+         entry.attributes.st_uid != uid_ && (entry.attributes.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
 void EarlierOutputs::OnLookedUp(const Entry& entry) {
+  if (IsOfAnotherUsersCommand(entry)) return;
   const InodeId inode(entry.attributes.st_ino);
   const bool is_suspect = IsSuspect(entry);
   const absl::MutexLock lock(&mu_);

@@ -58,6 +58,7 @@ class EarlierOutputs {
 
   bool IsQueued() const;
   bool IsOlderThan(const Entry& entry, InodeId other) const;
+  bool IsOfAnotherUsersCommand(const Entry& entry) const ABSL_LOCKS_EXCLUDED(mu_);
   bool IsSuspect(const Entry& entry) const;
 
   MountedFileSystem& files_;

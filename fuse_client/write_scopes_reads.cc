@@ -55,10 +55,11 @@ void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::Fi
     }
   }
   if (last_earlier_losses.empty()) return;
-  for (const uint64_t handle : FindScopesOf(reader)) {
-    if (last_earlier_losses.contains(handle))
-      OnLossUsed(handle, files_.CheckReadBack(range, is_copy, last_earlier_losses[handle]),
-                 /*was_read=*/true);
+  const std::vector<uint64_t> own = FindScopesOf(reader);
+  for (const auto& [handle, last_earlier_loss] : last_earlier_losses) {
+    const Result<LostFiles> lost = files_.CheckReadBack(range, is_copy, last_earlier_loss);
+    // Another reader may remove the file next. Its check has put any loss into the log.
+    if (std::ranges::count(own, handle) > 0) OnLossUsed(handle, lost, /*was_read=*/true);
   }
 }
 

@@ -102,8 +102,15 @@ void LossLog::OnToldToProgram(InodeId file) {
 
 void LossLog::OnRemoved(InodeId file) {
   absl::MutexLock lock(&mu_);
-  if (const auto number = numbers_.extract(file)) losses_.erase(number.mapped());
-  untold_.erase(file);
+  const auto number = numbers_.extract(file);
+  if (!number) return;
+  auto loss = losses_.extract(number.mapped());
+  if (untold_.erase(file) == 0) return;
+  removed_losses_.insert(std::move(loss));
+  removed_files_.insert(file);
+  if (removed_losses_.size() <= capacity_) return;
+  removed_files_.erase(removed_losses_.begin()->second.ancestry.front());
+  removed_losses_.erase(removed_losses_.begin());
 }
 
 Status LossLog::UntoldErrorOf(InodeId file) const {
@@ -180,9 +187,11 @@ void LossLog::Count(const Loss& loss, LostFiles& lost) {
 LostFiles LossLog::ListOf(const WrittenFiles& files) const {
   absl::MutexLock lock(&mu_);
   LostFiles lost;
-  for (auto it = losses_.upper_bound(files.last_earlier_loss); it != losses_.end(); ++it) {
-    const InodeId inode = it->second.ancestry.front();
-    if (inode == InodeId() || IsAmong(files, inode)) Count(it->second, lost);
+  for (const auto* losses : {&losses_, &removed_losses_}) {
+    for (auto it = losses->upper_bound(files.last_earlier_loss); it != losses->end(); ++it) {
+      const InodeId inode = it->second.ancestry.front();
+      if (inode == InodeId() || IsAmong(files, inode)) Count(it->second, lost);
+    }
   }
   if (lost.count > 0 || newest_of_changes_ <= files.last_earlier_loss) return lost;
   return {1, ChangesWereLost(), {}};
@@ -196,7 +205,7 @@ bool LossLog::IsAmong(const WrittenFiles& files, InodeId file) const {
 
 bool LossLog::MayHaveLost(InodeId file) const {
   absl::MutexLock lock(&mu_);
-  return numbers_.contains(file);
+  return numbers_.contains(file) || removed_files_.contains(file);
 }
 
 bool LossLog::IsMarked(InodeId file) const {

@@ -53,6 +53,7 @@ class LossLog {
                      LossCause cause);
   // The file's own write, fsync or close has returned the error.
   void OnToldToProgram(InodeId file);
+  // An untold loss still counts for the running jobs that wrote the file: it may have been copied.
   void OnRemoved(InodeId file);
 
   // Returns the error of a lost write that no call on the file has returned.
@@ -111,6 +112,8 @@ class LossLog {
   std::map<uint64_t, Loss> losses_ ABSL_GUARDED_BY(mu_);  // A file has only its latest here.
   absl::flat_hash_map<InodeId, uint64_t> numbers_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> untold_ ABSL_GUARDED_BY(mu_);  // No call has returned their loss.
+  std::map<uint64_t, Loss> removed_losses_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_set<InodeId> removed_files_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, PendingMark> pending_marks_ ABSL_GUARDED_BY(mu_);
   uint64_t newest_of_changes_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<Listener, uint64_t> heard_ ABSL_GUARDED_BY(mu_);

@@ -144,10 +144,45 @@ def one_bad_input_fails_no_later_job():
         assert "./kept" in script_as(c, BEN, "cairn sync --list-incomplete .").stdout.split()
 
 
+def a_job_fails_although_its_lost_output_was_collected():
+    with host_beside_servers() as (c, point, cut_power), contextlib.ExitStack() as stack:
+        (c.mount / "work").write_text(f"{WRITE}; echo; cat <&9")
+        jobs = {name: stack.enter_context(
+            started_as(c, ADA, f"umask 0; {in_new_directory(name, runner)}", point))
+            for name, runner in RUNNERS.items()}
+        for job in jobs.values():
+            assert job.stdout.readline() == "\n"
+        cut_power()
+        script_as(c, BEN, "cat */out >/dev/null || true; cairn sync . || true; rm */out", point)
+        for name, job in jobs.items():
+            assert f"{name}/out" in job.communicate(timeout=120)[1] and job.returncode == 1, name
+
+
+def a_lost_file_hides_no_intact_one_and_fails_no_other_user():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, """mkdir -p in t/sub t/whole; touch t/a t/.b t/sub/c t/whole/d lock
+                             chmod 666 lock; cairn sync .""", point)
+        work = f"cairn lock run lock -- sh -c 'umask 77; cd t/sub; {WRITE}; echo; cat'"
+        with started_as(c, ADA, work, point) as job:
+            job.stdout.readline()
+            cut_power()
+            assert "/out" in job.communicate(timeout=120)[1]
+        script_as(c, BEN, "cairn lock run lock -- ls -l t/sub/out")
+        assert "has skipped" in refusal_of(c, ADA, "cairn lock run lock -- ls -l t/sub/out")
+        script_as(c, ADA, "mv t in; sync in")
+        watch = "cairn watch in --since 0 --no-follow --only arrived --exec echo"
+        arrived = sorted(script_as(c, BEN, watch).stdout.split())
+        assert arrived == ["in/t/a", "in/t/sub/c", "in/t/whole"], arrived
+        script_as(c, ADA, "chmod 700 in/t/sub; sync in/t/sub")
+        assert "sub" not in script_as(c, BEN, watch).stdout
+
+
 if __name__ == "__main__":
     main(consumers_wait_until_the_uploading_host_has_marked_its_files,
          outputs_of_a_lost_intermediate_file_are_incomplete,
          no_retry_skips_the_unfinished_output_of_a_crashed_host,
          a_file_that_was_handed_over_is_synced_and_gets_no_mark,
          derived_files_are_marked_at_their_close_and_strangers_are_unaffected,
-         one_bad_input_fails_no_later_job)
+         one_bad_input_fails_no_later_job,
+         a_job_fails_although_its_lost_output_was_collected,
+         a_lost_file_hides_no_intact_one_and_fails_no_other_user)
