@@ -323,6 +323,9 @@ class Mount final : public MountedFileSystem {
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId inode, Duration timeout) override {
     return selective_.SyncAtOrBelow(who, inode, timeout);
   }
+  Status ReportCloses(Deadline deadline) override {
+    return selective_.ReportCloses(EveryFile, deadline);
+  }
   Status SyncAllFor(const Identity& who, InodeId top, Duration timeout) override {
     return selective_.SyncAllFor(who, top, timeout);
   }

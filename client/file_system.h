@@ -388,6 +388,9 @@ class MountedFileSystem {
   virtual Status SyncAllFor(const Identity& /*who*/, InodeId /*top*/, Duration timeout) {
     return SyncAll(AwaitBacklog(timeout));
   }
+  // Sends the batched closes of written files. If the mount died first, those files would count as
+  // abandoned instead of complete.
+  virtual Status ReportCloses(Deadline /*deadline*/) { return OkStatus(); }
   // Returns whether a chunkserver has acknowledged a write within this time.
   virtual bool HasWrittenWithin(Duration /*time*/) { return false; }
   // Returns what was lost at or below the inode since this user last asked about it.

@@ -4,16 +4,53 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iterator>
+#include <set>
 #include <utility>
 
 #include "client/moved_files.h"
+#include "common/backoff.h"
 #include "common/mount_request.h"
 
 namespace cairn::client {
 
 Status SelectiveSync::SyncAndMark(const FileFilter& filter, Duration timeout) {
-  RETURN_IF_ERROR(write_back_.SyncAll(write_back_.AwaitBacklog(timeout, filter), filter));
+  const Deadline deadline = write_back_.AwaitBacklog(timeout, filter);
+  if (!ReportCloses(filter, Earlier(deadline, std::chrono::seconds(1))).ok()) {
+    // Without a metaserver, the data can still be synced.
+    RETURN_IF_ERROR(write_back_.SyncAll(deadline, filter));
+    RETURN_IF_ERROR(ReportCloses(filter, deadline));
+  }
+  RETURN_IF_ERROR(write_back_.SyncAll(deadline, filter));
   return incomplete_.StoreMarks(Deadline::After(timeout), filter);
+}
+
+Status SelectiveSync::ReportCloses(const FileFilter& filter, Deadline deadline) {
+  const auto timed_out = [] {
+    return Status(ErrorCode::kDeadlineExceeded,
+                  "timed out reporting closed files to the metaserver");
+  };
+  for (const FileStatePtr& file : mount_.files.Active()) {
+    const auto is_closing = [&] {
+      return file->writer().IsEndingIntent() && file->writer().IsClean() &&
+             !file->writer().IsUnlinked() && filter(file->id()) &&
+             mount_.files.Find(file->id()) == file;
+    };
+    for (Backoff backoff; is_closing();) {
+      if (!backoff.Sleep(deadline)) return timed_out();
+    }
+  }
+  const std::vector<InodeId> ending = mount_.session.opens().ListEndingIntents();
+  std::set<InodeId> awaited;
+  std::ranges::copy_if(ending, std::inserter(awaited, awaited.end()), filter);
+  for (Backoff backoff; !awaited.empty();) {
+    mount_.session.FlushCloses(deadline);
+    std::vector<InodeId> left = mount_.session.opens().ListEndingIntents();
+    std::erase_if(left, [&](InodeId file) { return !awaited.contains(file); });
+    awaited = {left.begin(), left.end()};
+    if (!awaited.empty() && !backoff.Sleep(deadline)) return timed_out();
+  }
+  return OkStatus();
 }
 
 bool SelectiveSync::IsKnownBelow(InodeId file, InodeId top) const {

@@ -27,6 +27,8 @@ class SelectiveSync {
 
   Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout);
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId top, Duration timeout);
+  // Waits until the closes of written files are committed, or queued with the changes of names.
+  Status ReportCloses(const FileFilter& filter, Deadline deadline);
   // Syncs the closed files below the directory. It costs no request if there are none.
   Status SyncClosedBelow(InodeId directory, const DirectorySyncer& syncer, Duration timeout);
   Status SyncAllFor(const Identity& who, InodeId top, Duration timeout);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cairn/v1/methods.pb.h"
+#include "cairn/v1/transaction.pb.h"
 #include "fuse_client/command_caller.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
@@ -40,6 +41,18 @@ Result<CoveredInodes> CoveredFor(fuse_req_t request, const Identity& who, Descri
   return covered;
 }
 
+// A published file must be complete, even if the mount dies next. The transaction itself reports an
+// outage.
+void CloseSources(fuse_req_t request, std::string_view bytes) {
+  v1::TransactRequest transaction;
+  const auto has_source = [](const v1::Step& step) { return !step.source().empty(); };
+  if (!transaction.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
+      std::ranges::none_of(transaction.steps(), has_source))
+    return;
+  AwaitReleases(request);
+  (void)FileSystemOf(request).ReportCloses(Deadline::After(std::chrono::seconds(2))).ok();
+}
+
 Result<std::string> RunTransaction(fuse_req_t request, Identity who, InodeId directory,
                                    DescriptorCalls& calls, std::string_view bytes) {
   MountContext& context = ContextOfCall(request);
@@ -47,6 +60,7 @@ Result<std::string> RunTransaction(fuse_req_t request, Identity who, InodeId dir
   ASSIGN_OR_RETURN(CoveredInodes covered, CoveredFor(request, who, calls));
   const TransactionOrigin origin{directory, calls.owner(), KernelLink::CallingThread(),
                                  calls.may_change, std::move(covered.barriers)};
+  CloseSources(request, bytes);
   Result<std::string> response = context.files.Transact(who, origin, bytes);
   // The descriptor of a caller that was killed is released while its call goes on.
   if (calls.is_closed) context.files.EndTransactions(calls.owner());

@@ -1,6 +1,9 @@
 #include "fuse_client/fuse_bridge.h"
 
+#include <linux/fuse.h>
+
 #include <algorithm>
+#include <thread>
 
 #include "common/shown_inode.h"
 #include "fuse_client/kernel_link.h"
@@ -28,6 +31,17 @@ MountedFileSystem& FileSystemOf(fuse_req_t request) {
 
 HandleOwner& HandlesOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->handles;
+}
+
+void AwaitReleases(fuse_req_t request) {
+  constexpr Duration kLongestRelease = std::chrono::milliseconds(100);
+  const BootTime began = SystemClock().Now();
+  const auto is_awaited = [&](const CallWatch::Waiting& call) {
+    return call.request.opcode == FUSE_RELEASE && call.request.began <= began &&
+           SystemClock().Now() - call.request.began < kLongestRelease;
+  };
+  while (std::ranges::any_of(KernelLinkOf(request).calls().ListWaiting(), is_awaited))
+    std::this_thread::sleep_for(std::chrono::microseconds(100));
 }
 
 KernelLink& KernelLinkOf(fuse_req_t request) {

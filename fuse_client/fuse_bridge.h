@@ -46,6 +46,8 @@ KernelLink& KernelLinkOf(fuse_req_t request);
 KernelNames& NamesOf(fuse_req_t request);
 DeletionTracker& DeletionsOf(fuse_req_t request);
 WriteScopes& ScopesOf(fuse_req_t request);
+// close(2) does not wait for the release of its handle. This briefly waits for those under way.
+void AwaitReleases(fuse_req_t request);
 // Records for the scopes that the caller has written the file.
 void NoteWritten(fuse_req_t request, fuse_ino_t inode, bool changes_bytes = true);
 WriteScopes::Actor CallingActor();

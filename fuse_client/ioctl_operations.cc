@@ -97,6 +97,7 @@ void BeginScope(fuse_req_t request, InodeId inode, const fuse_file_info* file, b
 
 void SyncScope(fuse_req_t request, const fuse_file_info* file) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
+  AwaitReleases(request);
   const auto outcome =
       ScopesOf(request).Sync(file->fh, std::min(context.timeout, kLongestWriteBack));
   if (!outcome)

@@ -197,6 +197,15 @@ bool OpenRegistry::any_extended() const {
                          ABSL_SHARED_LOCKS_REQUIRED(mu_) { return IsExtended(inode); });
 }
 
+std::vector<InodeId> OpenRegistry::ListEndingIntents() const {
+  absl::MutexLock lock(&mu_);
+  std::vector<InodeId> files;
+  for (const InodeId inode : extended_) {
+    if (queue_.contains(inode) || closing_.contains(inode)) files.push_back(inode);
+  }
+  return files;
+}
+
 std::vector<InodeId> OpenRegistry::Held() {
   absl::MutexLock lock(&mu_);
   std::vector<InodeId> held;

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -74,6 +75,8 @@ class OpenRegistry {
   uint64_t close_rounds() const;
   size_t queued() const;
   bool any_extended() const;  // Returns whether a queued Close will end a write intent.
+  // Lists the files whose write intent ends with a Close that is queued or in flight.
+  std::vector<InodeId> ListEndingIntents() const;
   // Returns whether any handle of the session may have left uncommitted bytes past the file's size.
   // The write intent then lasts as long as the session (rule L5).
   bool IsTainted(SessionId session, InodeId inode) const;
@@ -101,8 +104,9 @@ class OpenRegistry {
   absl::flat_hash_map<InodeId, std::string> unreported_ ABSL_GUARDED_BY(mu_);  // With their tokens.
   size_t removals_ ABSL_GUARDED_BY(mu_) = 0;
   Deadline unanswered_removal_ ABSL_GUARDED_BY(mu_) = Deadline::After(Duration::zero());
-  absl::flat_hash_set<InodeId> queue_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_set<InodeId> closing_ ABSL_GUARDED_BY(mu_);
+  // Sorted, because a close makes a job ready, and a mount's older files have lower numbers.
+  std::set<InodeId> queue_ ABSL_GUARDED_BY(mu_);
+  std::set<InodeId> closing_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> closing_alone_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<InodeId> extended_ ABSL_GUARDED_BY(mu_);  // A Close ends their intent.
   absl::flat_hash_set<InodeId> tainted_ ABSL_GUARDED_BY(mu_);   // No Close ends their intent.

@@ -194,6 +194,8 @@ class FileWriter final : public ReadableFile {
   void MakeHandleReader();
   void RemoveReader();
   bool HasHandles() const;
+  // Returns whether the last writer has closed the file, and its intent is about to end.
+  bool IsEndingIntent() const;
   // The file has lost its last name. Its writes are abandoned with its last handle.
   void OnUnlinked();
   bool IsUnlinked() const;
@@ -355,7 +357,8 @@ class FileWriter final : public ReadableFile {
   WriteErrors errors_ ABSL_GUARDED_BY(mu_);
   FileReferences references_ ABSL_GUARDED_BY(mu_);
   // Each of these needs a commit, even one without writes.
-  bool must_end_intent_ ABSL_GUARDED_BY(mu_) = false;    // Only readers are left.
+  bool must_end_intent_ ABSL_GUARDED_BY(mu_) = false;  // Only readers are left.
+  bool is_telling_written_ ABSL_GUARDED_BY(mu_) = false;
   bool must_report_loss_ ABSL_GUARDED_BY(mu_) = false;   // The trash keeps an incomplete file.
   uint64_t last_mapped_write_ ABSL_GUARDED_BY(mu_) = 0;  // As numbered by `rounds_`.
   uint64_t last_unawaited_write_ ABSL_GUARDED_BY(mu_) = 0;

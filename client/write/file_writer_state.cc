@@ -170,7 +170,9 @@ void FileWriter::BeforeNewName() {
 
 void FileWriter::RemoveHandle() {
   absl::ReleasableMutexLock lock(&mu_);
-  if (references_.TakeOwedEvent() && (intent_.ending() || intent_.state() == IntentState::kNone)) {
+  is_telling_written_ =
+      references_.TakeOwedEvent() && (intent_.ending() || intent_.state() == IntentState::kNone);
+  if (is_telling_written_) {
     lock.Release();
     return TellWritten();
   }
@@ -184,6 +186,13 @@ void FileWriter::RemoveHandle() {
   set_abandoned(references_.IsAbandoned());
   lock.Release();
   owner_.OnMaybeIdle();
+}
+
+bool FileWriter::IsEndingIntent() const {
+  absl::MutexLock lock(&mu_);
+  if (is_telling_written_) return true;
+  return !references_.has_writers() && intent_.state() == IntentState::kActive &&
+         (!references_.has_handles() || must_end_intent_ || intent_.ending());
 }
 
 void FileWriter::MakeHandleReader() {

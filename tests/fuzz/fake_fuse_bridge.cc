@@ -100,6 +100,8 @@ std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread) {
   return ProcessInfo{.ids = {.process = thread}, .name = "cairn"};
 }
 
+void AwaitReleases(fuse_req_t) {}
+
 uint32_t KernelLink::CallingThread() {
   return kFakeThread;
 }

@@ -7,7 +7,7 @@ import signal
 from harness import main
 from mounts.accepted_writes_test import extra_mount
 from recovery.power_cut_test import booted_machine
-from users.incomplete_files_test import host_beside_servers
+from users.incomplete_files_test import ARRIVALS, host_beside_servers
 from users.job_durability_test import WRITE
 from users.shared_host import (ADA, BEN, install_for_all, refusal_of, script_as, shared_host,
                                started_as)
@@ -110,10 +110,22 @@ def an_outage_costs_a_large_result_no_attempt():
         script_as(c, ADA, "cmp expected job")
 
 
+def the_output_of_a_job_arrives_although_its_host_crashes_right_after():
+    ways = {"job": """with cairn.durable("."):
+                          os.system("dd if=/dev/urandom of=job bs=9k count=1 conv=fsync")""",
+            "put": 'cairn.transaction(".").put("put", os.urandom(9000)).commit()'}
+    with shared_host() as c:
+        for name, way in ways.items():
+            with extra_mount(c, "dirsync") as (point, host):
+                script_as(c, 0, f"python3 -c 'import cairn, os\n{way}\nos.kill({host}, 9)'", point)
+            assert f"./{name}" in script_as(c, 0, ARRIVALS).stdout, name
+
+
 if __name__ == "__main__":
     main(a_retry_may_keep_the_finished_output_of_a_crashed_host,
          snapshots_and_the_trash_hide_no_loss,
          a_crash_under_a_lock_marks_the_output_but_no_database,
          a_python_block_covers_orphans_in_a_new_session,
          a_job_syncs_both_sides_of_an_exchange,
-         an_outage_costs_a_large_result_no_attempt)
+         an_outage_costs_a_large_result_no_attempt,
+         the_output_of_a_job_arrives_although_its_host_crashes_right_after)

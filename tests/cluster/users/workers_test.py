@@ -245,6 +245,14 @@ with cairn.Queue("q", base=".").take() as job:
     assert not os.path.exists("done")'; test -e done""")
 
 
+def jobs_that_are_synced_before_their_close_keep_their_order():
+    with shared_host() as c:
+        taken = script_as(c, ADA, """cairn queue create q >&2
+            for n in $(seq 20); do echo $n | dd of=q/$n conv=fsync; done
+            for n in $(seq 20); do cairn queue work q --once -- cat; done""").stdout
+        assert taken.split() == [str(n) for n in range(1, 21)], taken
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -261,4 +269,5 @@ if __name__ == "__main__":
          a_result_waits_for_space_and_leaves_no_partial_copy,
          a_spool_directory_that_is_full_for_a_moment_does_not_end_the_worker,
          a_dead_letter_says_why_its_python_result_was_refused,
-         a_result_block_commits_only_with_the_acknowledgement)
+         a_result_block_commits_only_with_the_acknowledgement,
+         jobs_that_are_synced_before_their_close_keep_their_order)
