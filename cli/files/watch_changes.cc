@@ -22,6 +22,8 @@ namespace {
 
 constexpr uint32_t kWatchWaitMs = 15'000;
 constexpr Duration kPauseAfterLostWait = std::chrono::milliseconds(100);
+// Older arrivals are fetched again, because their files may have been removed or reopened.
+constexpr Duration kArrivalLifetime = std::chrono::milliseconds(250);
 
 struct ChangeWatchOptions {
   std::string path;
@@ -147,6 +149,7 @@ class ChangeWatch {
 
   Status Tell(v1::ReadChangesResponse& page) {
     if (options_.command && !page.changes().empty()) FollowDirectory();
+    const Deadline fresh = Deadline::After(kArrivalLifetime);
     std::string lines;
     bool is_any_told = false;
     for (int next = 1; next <= page.changes_size(); ++next) {
@@ -164,6 +167,10 @@ class ChangeWatch {
       if (next < page.changes_size() && page.changes(next).revision() == change.revision())
         continue;
       RETURN_IF_ERROR(Save(page, change.revision()));
+      if (page.reports_arrivals() && next < page.changes_size() && fresh.Passed()) {
+        page.set_through(change.revision());
+        break;
+      }
     }
     if (!lines.empty() && !(console_.out << lines << std::flush)) {
       return {ErrorCode::kIoError, "cannot write to standard output"};

@@ -6,6 +6,7 @@ import itertools
 import operator
 import os
 import pathlib
+import time
 from collections.abc import Iterable, Iterator
 
 from ._errors import TooLate
@@ -14,6 +15,9 @@ from ._mount import Directory, Path
 from ._wire import Message
 
 _KIND_NAMES = {number: name for name, number in CHANGE_KINDS.items()}
+
+# Older arrivals are fetched again, because their files may have been removed or reopened.
+_ARRIVAL_LIFETIME_SECONDS = 0.25
 
 
 @dataclasses.dataclass(frozen=True)
@@ -96,12 +100,17 @@ def _follow(directory: Directory, request: Message, page: Message, cursor: _Curs
     last = page.get("newest", 0)
     with directory:
         while True:
+            fresh_until = time.monotonic() + _ARRIVAL_LIFETIME_SECONDS
             # The two arrivals of an exchange share a revision.
             for revision, changes in itertools.groupby(page.get("changes", []),
                                                        operator.itemgetter("revision")):
                 yield from map(_change_of, changes)
                 if cursor:
                     cursor.save(page, revision)
+                if (page.get("reports_arrivals") and time.monotonic() > fresh_until
+                        and revision != page["changes"][-1]["revision"]):
+                    page["through"] = revision
+                    break
             request.update(after=page.get("through", 0), cluster_id=page["cluster_id"])
             if cursor:
                 cursor.save(page, request["after"])

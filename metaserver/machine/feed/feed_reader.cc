@@ -97,6 +97,12 @@ class FeedPage {
     return !IsFull();
   }
 
+  void RemoveWithdrawn() {
+    auto& changes = *response_.mutable_changes();
+    const auto is_withdrawn = [](const v1::Change& each) { return each.kind() == v1::CHANGE_NONE; };
+    changes.erase(std::remove_if(changes.begin(), changes.end(), is_withdrawn), changes.end());
+  }
+
  private:
   // Where a directory lies below the one that is watched.
   struct Place {
@@ -207,8 +213,7 @@ class FeedPage {
     const auto entry = LoadEntry(view_, InodeId(directory), name);
     if (!entry || entry->inode() != inode.value) return false;
     const v1::InodeRecord file = LoadInode(view_, inode).value_or(v1::InodeRecord());
-    const bool may_be_open = file.attributes().size() != change.size();
-    if (may_be_open && HasWriter(view_, inode).value_or(false)) return false;
+    if (HasWriter(view_, inode).value_or(false)) return false;
     change.set_kind(v1::CHANGE_ARRIVED);
     change.set_path(place->prefix + name);
     change.clear_from();
@@ -267,6 +272,7 @@ class FeedPage {
     if (!TellOfNames(event, change)) return;
     bool has_arrived = false;
     if (response_.reports_arrivals()) {
+      if (event.kind() == v1::CHANGE_ABANDONED) WithdrawArrival(change);
       if (event.is_complete() || OpensDirectoryToCaller(event))
         has_arrived = TellArrival(event, /*is_other=*/false, time, change);
       if ((event.other_mode() & kOtherIsCompleteBit) != 0)
@@ -275,9 +281,19 @@ class FeedPage {
     if (!has_arrived) Append(std::move(change), time);
   }
 
+  // The file no longer has the contents that arrived earlier in this reply.
+  void WithdrawArrival(const v1::Change& later) {
+    if (const auto earlier = arrivals_.extract(later.path()))
+      response_.mutable_changes(earlier.mapped())->set_kind(v1::CHANGE_NONE);
+  }
+
   void Append(v1::Change change, const v1::Time& time) {
     const auto& only = request_.only();
     if (!only.empty() && std::ranges::find(only, change.kind()) == only.end()) return;
+    if (change.kind() == v1::CHANGE_ARRIVED) {
+      WithdrawArrival(change);
+      arrivals_[change.path()] = response_.changes_size();
+    }
     change.set_revision(response_.through());
     *change.mutable_time() = time;
     bytes_ += kBytesPerChange + change.path().size() + change.from().size();
@@ -330,6 +346,7 @@ class FeedPage {
   DirectoryTable present_;
   absl::flat_hash_map<uint64_t, const v1::FeedDirectory*> then_;  // They point into the block.
   absl::node_hash_map<uint64_t, std::optional<Place>> places_;
+  absl::flat_hash_map<std::string, int> arrivals_;  // Their positions in the reply.
   size_t bytes_ = 0;
   size_t steps_ = 0;
 };
@@ -370,6 +387,7 @@ Result<v1::ReadChangesResponse> ReadFeed(const ReadView& view,
     return page.Take(block, before, bytes);
   };
   RETURN_IF_ERROR(ScanFeed(view, books, response.through(), take));
+  page.RemoveWithdrawn();
   if (!directory && response.changes().empty() && response.through() == books.revision()) {
     return Fail(ErrorCode::kNotFound, "the directory was removed");
   }

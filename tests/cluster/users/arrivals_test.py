@@ -1,5 +1,8 @@
 """`cairn watch` reports each complete file once, and only when the watcher can read it."""
 
+import os
+import signal
+
 from accounting.books_test import changes, newest
 from harness import main
 from mounts.accepted_writes_test import extra_mount
@@ -96,10 +99,36 @@ def the_closed_files_of_a_fresh_tree_arrive_only_with_it():
         assert seen.stdout.split() == [f"in/{n}" for n in range(1, 6)], seen.stdout
 
 
+def a_late_watcher_gets_only_what_is_complete_now():
+    watch = "cairn watch . --since 0 --no-follow --only arrived"
+    with shared_host() as c, extra_mount(c, "dirsync") as (point, host):
+        script_as(c, ADA, "seq 9000 | tee twice reopened >crashed; cairn sync .; seq 9 >twice")
+        rewrite = "exec 3<>{0}; echo x >&3; sync {0}; echo; cat"
+        with started_as(c, ADA, rewrite.format("crashed"), point) as writer:
+            writer.stdout.readline()
+            os.kill(host, signal.SIGKILL)
+        with started_as(c, ADA, f"cat crashed >/dev/null; {rewrite.format('reopened')}") as writer:
+            writer.stdout.readline()
+            assert script_as(c, BEN, f"{watch} --exec echo").stdout == "./twice\n"
+
+
+def a_slow_handler_is_not_given_a_file_that_has_gone_meanwhile():
+    handler = "echo handled; sleep 0.3; rm *"
+    watchers = [f"cairn watch . --since 0 --no-follow --only arrived --exec '{handler}; :'",
+                f"""python3 -c 'import cairn, os
+for _ in cairn.watch(".", since=0, only="arrived", follow=False): os.system("{handler}")'"""]
+    with shared_host() as c:
+        for watcher in watchers:
+            seen = script_as(c, ADA, f"echo >a; echo >b; cairn sync . >&2; {watcher}").stdout
+            assert seen == "handled\n", seen
+
+
 if __name__ == "__main__":
     main(each_way_to_deliver_a_file_is_one_arrival,
          a_lagging_mount_shows_a_file_when_its_event_comes,
          names_below_a_covering_mount_are_not_reported,
          an_arrival_has_a_path_that_its_watcher_can_use,
          a_small_open_file_does_not_arrive_by_a_new_name,
-         the_closed_files_of_a_fresh_tree_arrive_only_with_it)
+         the_closed_files_of_a_fresh_tree_arrive_only_with_it,
+         a_late_watcher_gets_only_what_is_complete_now,
+         a_slow_handler_is_not_given_a_file_that_has_gone_meanwhile)
