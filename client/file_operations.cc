@@ -117,6 +117,19 @@ Result<FileOperations::Opened> FileOperations::Open(const Identity& who, InodeId
   ASSIGN_OR_RETURN(MetadataClient metadata,
                    changes ? mount_.Admit(who) : Result<MetadataClient>(mount_.metadata));
   const SessionId current = changes ? metadata.admitted_under() : mount_.session.Current();
+  const bool will_write =
+      (flags & O_TRUNC) != 0 || (flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND);
+  if (!Writes(flags) || !will_write || !mount_.session.names().IsJob(inode))
+    return OpenThrough(metadata, current, who, inode, flags);
+
+  // The intent comes first, or a worker could finish the emptied job before its first new byte.
+  ASSIGN_OR_RETURN(const Opened guard,
+                   OpenThrough(metadata, current, who, inode, (flags & ~O_TRUNC) | kOpenForMount));
+  FileHandle& handle = FileHandle::Of(guard.file);
+  const absl::Cleanup release = [&] { Release(handle); };
+  RETURN_IF_ERROR(handle.writer().BeginIntent());
+  if (handle.writer().CommittedAttributes().links() == 0)
+    return Fail(ErrorCode::kStaleHandle, "the job was removed");  // The kernel looks it up again.
   return OpenThrough(metadata, current, who, inode, flags);
 }
 

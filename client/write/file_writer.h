@@ -189,6 +189,8 @@ class FileWriter final : public ReadableFile {
   bool OnClose(bool may_end_intent = true);
   // Begins such an intent again if the file is still open, so that it does not arrive as complete.
   void BeforeNewName();
+  // Registers this mount as a writer before any write. REQUIRES: the caller has a writable handle.
+  Status BeginIntent();
   void RemoveHandle();
   // The handle is read-only. It keeps no write intent alive, and ends with RemoveReader().
   void MakeHandleReader();

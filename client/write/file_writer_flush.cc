@@ -377,4 +377,17 @@ void FileWriter::TaintIntent() {
   intent_.Taint();
 }
 
+// A request that names chunks, even none, does not queue behind the mounts that want to write.
+Status FileWriter::BeginIntent() {
+  {
+    absl::MutexLock lock(&mu_);
+    RETURN_IF_ERROR(
+        AwaitProgress([this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !intent_.ending(); }));
+    intent_.Begin();
+  }
+  ASSIGN_OR_RETURN(const v1::EntryResponse entry, SendExtend(v1::ChunkRun()));
+  Revalidate(entry);
+  return OkStatus();
+}
+
 }  // namespace cairn::client

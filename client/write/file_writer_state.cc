@@ -218,7 +218,6 @@ void FileWriter::TellWritten() {
   context_.pool->Submit([self = Shared()] { self->BeginIntentToTell(); });
 }
 
-// A request that names chunks, even none, does not queue behind the mounts that want to write.
 void FileWriter::BeginIntentToTell() {
   {
     absl::MutexLock lock(&mu_);
@@ -226,13 +225,9 @@ void FileWriter::BeginIntentToTell() {
       return context_.pool->RunAfter(kLookAtLastCommit,
                                      [self = Shared()] { self->BeginIntentToTell(); });
     }
-    intent_.Begin();
   }
-  const Result<v1::EntryResponse> entry = SendExtend(v1::ChunkRun());
-  if (entry) {
-    Revalidate(*entry);
-  } else if (entry.error().code() != ErrorCode::kStaleHandle) {
-    LOG_WARN("the change feed may miss a written event inode={} cause=\"{}\"", id(), entry.error());
+  if (const Status begun = BeginIntent(); !begun.ok() && begun.code() != ErrorCode::kStaleHandle) {
+    LOG_WARN("the change feed may miss a written event inode={} cause=\"{}\"", id(), begun);
   }
   RemoveHandle();
 }

@@ -213,7 +213,10 @@ class FeedPage {
     const auto entry = LoadEntry(view_, InodeId(directory), name);
     if (!entry || entry->inode() != inode.value) return false;
     const v1::InodeRecord file = LoadInode(view_, inode).value_or(v1::InodeRecord());
-    if (HasWriter(view_, inode).value_or(false)) return false;
+    // A writer registers with its first byte, which may come long after its O_TRUNC.
+    const bool is_emptied =
+        IsRegularFile(file) && file.attributes().size() == 0 && change.size() > 0;
+    if (is_emptied || HasWriter(view_, inode).value_or(false)) return false;
     change.set_kind(v1::CHANGE_ARRIVED);
     change.set_path(place->prefix + name);
     change.clear_from();

@@ -102,12 +102,14 @@ def the_closed_files_of_a_fresh_tree_arrive_only_with_it():
 def a_late_watcher_gets_only_what_is_complete_now():
     watch = "cairn watch . --since 0 --no-follow --only arrived"
     with shared_host() as c, extra_mount(c, "dirsync") as (point, host):
-        script_as(c, ADA, "seq 9000 | tee twice reopened >crashed; cairn sync .; seq 9 >twice")
+        script_as(c, ADA, """seq 9000 | tee twice reopened emptied >crashed; cairn sync .
+                             seq 9 >twice; cairn sync .""")
         rewrite = "exec 3<>{0}; echo x >&3; sync {0}; echo; cat"
         with started_as(c, ADA, rewrite.format("crashed"), point) as writer:
             writer.stdout.readline()
             os.kill(host, signal.SIGKILL)
-        with started_as(c, ADA, f"cat crashed >/dev/null; {rewrite.format('reopened')}") as writer:
+        script_as(c, ADA, "cat crashed")  # It waits for the end of that session.
+        with started_as(c, ADA, f"exec 4>emptied; {rewrite.format('reopened')}") as writer:
             writer.stdout.readline()
             assert script_as(c, BEN, f"{watch} --exec echo").stdout == "./twice\n"
 

@@ -1,5 +1,6 @@
 """Workers and locks behave as shells, systemd and containers expect."""
 
+import itertools
 import json
 import os
 import pathlib
@@ -253,6 +254,21 @@ def jobs_that_are_synced_before_their_close_keep_their_order():
         assert taken.split() == [str(n) for n in range(1, 21)], taken
 
 
+def a_job_that_is_opened_for_rewriting_waits_for_its_close():
+    with shared_host(mounts=2) as c:
+        script_as(c, ADA, "cairn queue create q --delay 0s")
+        for mount, lines, opening in itertools.product(c.mounts, (1, 9000), (">", ">>")):
+            script_as(c, ADA, f"seq {lines} >q/job; cairn sync .")
+            with started_as(c, ADA, f"exec 3{opening}q/job; echo; cat >&3", mount) as writer:
+                writer.stdout.readline()
+                assert not script_as(c, ADA, "cairn queue work q --until-empty -- wc").stdout
+                writer.communicate("new\n", timeout=30)
+            assert script_as(c, ADA, "cairn queue work q --once -- tail -1").stdout == "new\n"
+        script_as(c, ADA, "cairn queue put q --name job x")
+        refusal_of(c, ADA, "cairn queue work q --once -- sh -c ': >q/job'")
+        script_as(c, ADA, "cairn queue work q --once -- true")
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -270,4 +286,5 @@ if __name__ == "__main__":
          a_spool_directory_that_is_full_for_a_moment_does_not_end_the_worker,
          a_dead_letter_says_why_its_python_result_was_refused,
          a_result_block_commits_only_with_the_acknowledgement,
-         jobs_that_are_synced_before_their_close_keep_their_order)
+         jobs_that_are_synced_before_their_close_keep_their_order,
+         a_job_that_is_opened_for_rewriting_waits_for_its_close)
