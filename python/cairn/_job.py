@@ -64,11 +64,6 @@ class _JobResult(Transaction):
         self._worker = worker
         self._token = token
 
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        """The acknowledgement commits the steps."""
-        if kind is not None:
-            self._conditions, self._steps = [], []
-
     def _step(self, kind: str, path: Path, **more: object) -> Transaction:
         if self._worker.token != self._token or self._worker.process != os.getpid():
             raise LockLost("cannot add to the result of a job that this process does not hold")

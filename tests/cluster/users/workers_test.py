@@ -238,12 +238,12 @@ with cairn.Queue("q", base=".").take() as job: job.result.put("missing/out", "")
         assert "cannot commit the result" in script_as(c, ADA, "cairn queue dead q").stdout
 
 
-def a_result_block_commits_only_with_the_acknowledgement():
+def a_result_block_commits_at_its_own_end():
     with shared_host() as c:
         script_as(c, ADA, """cairn queue create q; cairn queue put q x; python3 -c 'import cairn, os
 with cairn.Queue("q", base=".").take() as job:
     with job.result as result: result.put("done", "")
-    assert not os.path.exists("done")'; test -e done""")
+    assert os.path.exists("done") and len(result.results) == 1'""")
 
 
 def jobs_that_are_synced_before_their_close_keep_their_order():
@@ -285,6 +285,6 @@ if __name__ == "__main__":
          a_result_waits_for_space_and_leaves_no_partial_copy,
          a_spool_directory_that_is_full_for_a_moment_does_not_end_the_worker,
          a_dead_letter_says_why_its_python_result_was_refused,
-         a_result_block_commits_only_with_the_acknowledgement,
+         a_result_block_commits_at_its_own_end,
          jobs_that_are_synced_before_their_close_keep_their_order,
          a_job_that_is_opened_for_rewriting_waits_for_its_close)
