@@ -15,6 +15,15 @@
 #include "cli/coordination/contents.h"
 
 namespace cairn {
+namespace {
+
+// A worker outlives the terminal or logger that gets its standard error, but a log file is output.
+bool IsOptional(int target) {
+  struct stat file{};
+  return target == STDERR_FILENO && (::fstat(target, &file) != 0 || !S_ISREG(file.st_mode));
+}
+
+}  // namespace
 
 Status OutputTail::Open(int result) {
   streams_.push_back({{STDERR_FILENO}});
@@ -72,7 +81,7 @@ void OutputTail::Run() {
   }
 }
 
-// Programs ignore a failure of standard error. After one of standard output, they get SIGPIPE.
+// After a failure, the command gets SIGPIPE.
 void OutputTail::PassOn(Stream& stream) {
   int waiting = 0;
   if (::ioctl(stream.reader.get(), FIONREAD, &waiting) != 0 || waiting == 0) return;
@@ -83,7 +92,7 @@ void OutputTail::PassOn(Stream& stream) {
   text_.erase(0, text_.size() - std::min(text_.size(), kKeptBytes));
   const Status written =
       WriteWhole(stream.result >= 0 ? stream.result : stream.targets.back(), bytes);
-  if (written.ok() || stream.targets.back() != STDOUT_FILENO) return;
+  if (written.ok() || IsOptional(stream.targets.back())) return;
   status_ = Status::Error(
       ErrorCode::kIoError, "cannot {}: {}",
       stream.result >= 0 ? "store the result in $TMPDIR" : "forward the command's output",

@@ -160,6 +160,19 @@ void FollowWritersOfJobs(const ChangeSet& changes, const v1::Time& now, Metadata
   }
 }
 
+// A truncation needs no write intent.
+void FailTruncatedJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransaction& txn) {
+  if (txn.state().cluster_version() < kSharedHostsClusterVersion) return;
+  for (const InodeChange& change : changes.inodes) {
+    if (!change.before || !change.after || change.before->size_bytes == change.after->size_bytes)
+      continue;
+    std::optional<Job> job = FindJob(txn, change.inode);
+    if (!job || job->state() != Job::TAKEN) continue;
+    job->set_due_ms(kDueOfRewrittenJob);
+    SetJob(change.inode, *job, now, txn);
+  }
+}
+
 // Also a file that is moved into a queue changes its inode.
 void GiveUpIncompleteJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransaction& txn) {
   for (const InodeChange& change : changes.inodes) {
@@ -313,6 +326,7 @@ void FollowJobs(const ChangeSet& changes, const v1::Time& now, MetadataTransacti
   if (txn.state().books().queue_count() == 0) return;
   FollowNamesOfJobs(changes, now, txn);
   FollowWritersOfJobs(changes, now, txn);
+  FailTruncatedJobs(changes, now, txn);
   GiveUpIncompleteJobs(changes, now, txn);
   for (const InodeId inode : changes.locked) FollowLocksOfJob(inode, now, txn);
 }

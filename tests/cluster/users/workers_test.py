@@ -269,6 +269,15 @@ def a_job_that_is_opened_for_rewriting_waits_for_its_close():
         script_as(c, ADA, "cairn queue work q --once -- true")
 
 
+def a_job_is_kept_if_it_was_truncated_or_its_log_was_refused():
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q --delay 0s; mkdir logs; seq 90000 >q/job")
+        script_as(c, 0, "cairn quota set logs --bytes 64K")
+        for command in ("'cat >&2' 2>logs/log", "'truncate -s 5 q/job'"):
+            refusal_of(c, ADA, f"cairn queue work q --once -- sh -c {command}")
+            assert (c.mount / "q/job").exists(), command
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -287,4 +296,5 @@ if __name__ == "__main__":
          a_dead_letter_says_why_its_python_result_was_refused,
          a_result_block_commits_at_its_own_end,
          jobs_that_are_synced_before_their_close_keep_their_order,
-         a_job_that_is_opened_for_rewriting_waits_for_its_close)
+         a_job_that_is_opened_for_rewriting_waits_for_its_close,
+         a_job_is_kept_if_it_was_truncated_or_its_log_was_refused)
