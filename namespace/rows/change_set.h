@@ -27,6 +27,7 @@ struct InodeSummary {
   bool is_released = false;  // It has neither a name nor a holder.
   bool is_frozen_top = false;
   bool is_incomplete = false;
+  std::string access_acl{};
 
   friend bool operator==(const InodeSummary&, const InodeSummary&) = default;
 };

@@ -40,7 +40,8 @@ InodeSummary SummaryOf(const v1::InodeRecord& inode) {
           .holds_name = !inode.name().empty(),
           .is_released = inode.is_released(),
           .is_frozen_top = attributes.frozen_top() != 0,
-          .is_incomplete = attributes.is_incomplete()};
+          .is_incomplete = attributes.is_incomplete(),
+          .access_acl = attributes.access_acl()};
 }
 
 Result<MetadataTransaction> MetadataTransaction::Begin(const ReadView& base) {

@@ -190,13 +190,17 @@ class FeedPage {
     return known->second ? &*known->second : nullptr;
   }
 
-  // The earlier ACL is not recorded. It can have granted something only if the mask did.
-  bool OpensDirectoryToCaller(const v1::FeedEvent& event) {
-    if (!event.has_earlier_rights() || PlaceOf(event.inode()) == nullptr) return false;
-    v1::Attributes earlier = event.earlier_rights();
-    if ((earlier.mode() & S_IRGRP) != 0)
-      earlier.set_access_acl(then_.at(event.inode())->rights().access_acl());
-    return !CheckAccess(earlier, request_.caller(), kMayRead | kMayExecute).ok();
+  // An empty file without permissions is the placeholder of tar for a symbolic link.
+  bool MayRead(const v1::Attributes& rights, uint64_t size) const {
+    if (S_ISDIR(rights.mode()))
+      return CheckAccess(rights, request_.caller(), kMayRead | kMayExecute).ok();
+    return (size > 0 || (rights.mode() & 0444) != 0) &&
+           CheckAccess(rights, request_.caller(), kMayRead).ok();
+  }
+
+  bool OpensToCaller(const v1::FeedEvent& event) {
+    return event.has_earlier_rights() && !MayRead(event.earlier_rights(), event.size()) &&
+           (!S_ISDIR(event.mode()) || PlaceOf(event.inode()) != nullptr);
   }
 
   // A file that has lost its path since, or is being rewritten, arrives with a later event.
@@ -232,6 +236,7 @@ class FeedPage {
     for (size_t bytes = 0; !pending.empty();) {
       const auto [inode, part] = std::move(pending.back());
       pending.pop_back();
+      if (!MayRead(inode.attributes(), inode.attributes().size())) continue;
       const size_t known = pending.size();
       const auto add = [&, &parent = part](std::string_view, const v1::DentryRecord& entry) {
         AddPart(parent, entry, pending);
@@ -251,8 +256,7 @@ class FeedPage {
 
   bool MayList(const v1::InodeRecord& inode) const {
     return IsDirectory(inode) &&
-           std::ranges::count(request_.hidden_directories(), inode.attributes().inode()) == 0 &&
-           CheckAccess(inode.attributes(), request_.caller(), kMayRead | kMayExecute).ok();
+           std::ranges::count(request_.hidden_directories(), inode.attributes().inode()) == 0;
   }
 
   void AddPart(const v1::Change& parent, const v1::DentryRecord& entry,
@@ -276,7 +280,7 @@ class FeedPage {
     bool has_arrived = false;
     if (response_.reports_arrivals()) {
       if (event.kind() == v1::CHANGE_ABANDONED) WithdrawArrival(change);
-      if (event.is_complete() || OpensDirectoryToCaller(event))
+      if (event.is_complete() || OpensToCaller(event))
         has_arrived = TellArrival(event, /*is_other=*/false, time, change);
       if ((event.other_mode() & kOtherIsCompleteBit) != 0)
         has_arrived |= TellArrival(event, /*is_other=*/true, time, change);

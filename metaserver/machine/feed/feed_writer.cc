@@ -68,24 +68,30 @@ void FeedWriter::Follow(const ChangeSet& changes) {
     const int events_before = block_.events_size();
     FollowEvent(event);
     const InodeSummary* before = SummaryBefore(changes, event.inode);
-    if (before != nullptr && block_.events_size() > events_before) NoteWiderAccess(*before, event);
+    if (before != nullptr) NoteWiderAccess(*before, event, events_before);
   }
 }
 
-// `cp -a` fills a private directory and then opens it, which is when it arrives for other users.
-void FeedWriter::NoteWiderAccess(const InodeSummary& before, const InodeEvent& event) {
+// `cp -a` and `install` write in private and then set the mode, which is when others see an
+// arrival.
+void FeedWriter::NoteWiderAccess(const InodeSummary& before, const InodeEvent& event, int first) {
   const InodeSummary& now = event.summary;
-  const bool is_wider =
-      (now.mode & ~before.mode & 0555) != 0 || now.uid != before.uid || now.gid != before.gid;
-  if (!S_ISDIR(now.mode) || !is_wider ||
-      txn_.state().cluster_version() < kSharedHostsClusterVersion ||
-      IsEmptyDirectory(txn_, event.inode).value_or(true))
-    return;
-  v1::FeedEvent& added = *block_.mutable_events()->rbegin();
-  added.mutable_earlier_rights()->set_mode(before.mode);
-  added.mutable_earlier_rights()->set_uid(before.uid);
-  added.mutable_earlier_rights()->set_gid(before.gid);
-  Describe(event.inode, added);
+  const bool is_directory = S_ISDIR(now.mode);
+  const bool is_wider = (now.mode & ~before.mode & (is_directory ? 0555 : 0444)) != 0 ||
+                        now.uid != before.uid || now.gid != before.gid ||
+                        now.access_acl != before.access_acl;
+  if (!is_wider || txn_.state().cluster_version() < kSharedHostsClusterVersion) return;
+  const bool may_arrive = is_directory
+                              ? !IsEmptyDirectory(txn_, event.inode).value_or(true)
+                              : S_ISREG(now.mode) && !HasWriter(txn_, event.inode).value_or(true);
+  for (int i = first; may_arrive && i < block_.events_size(); ++i) {
+    v1::Attributes& earlier = *block_.mutable_events(i)->mutable_earlier_rights();
+    earlier.set_mode(before.mode);
+    earlier.set_uid(before.uid);
+    earlier.set_gid(before.gid);
+    earlier.set_access_acl(before.access_acl);
+    if (is_directory) Describe(event.inode, *block_.mutable_events(i));
+  }
 }
 
 void FeedWriter::FollowNames(const ChangeSet& changes) {

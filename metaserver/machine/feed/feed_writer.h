@@ -42,7 +42,8 @@ class FeedWriter {
  private:
   void FollowNames(const ChangeSet& changes);
   void FollowEvent(const InodeEvent& event);
-  void NoteWiderAccess(const InodeSummary& before, const InodeEvent& event);
+  // The block's events from `first` on report `event`.
+  void NoteWiderAccess(const InodeSummary& before, const InodeEvent& event, int first);
   v1::FeedEvent& Add(v1::ChangeKind kind, InodeId directory, const std::string& name, InodeId inode,
                      const InodeSummary& summary);
   // Describes the directory and those above it, as far as the block does not know them.
