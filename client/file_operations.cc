@@ -91,8 +91,9 @@ Result<FileOperations::Opened> FileOperations::CreateOnce(const Identity& who, I
   names_.CacheName(response.also(), parent, name, inode);
   if (response.created()) return FinishOpen(std::move(response), session, who, flags);
 
-  // The file existed. If a Close was in flight, it may have undone this open, so it is repeated.
-  const bool raced_with_close = round % 2 == 1 || round != mount_.session.opens().close_rounds();
+  // The file existed. A Close that is due or was in flight may undo this open, so it is repeated.
+  const bool raced_with_close = mount_.session.opens().MustEndIntent(inode) || round % 2 == 1 ||
+                                round != mount_.session.opens().close_rounds();
   const FileStatePtr known = mount_.files.Find(inode);
   const bool was_open = known != nullptr && known->writer().HasHandles();
   Result<Opened> opened = raced_with_close ? Open(who, inode, flags & ~(O_TRUNC | O_CREAT | O_EXCL))
@@ -161,8 +162,11 @@ Result<FileOperations::Opened> FileOperations::OpenThrough(MetadataClient& metad
   const Deadline deadline = Deadline::After(metadata.timeout());
   ASSIGN_OR_RETURN(const SessionId session, mount_.session.Ensure(deadline));
   // This hold keeps a Close of the same inode from crossing the request.
-  RETURN_IF_ERROR(mount_.session.opens().Begin(inode, deadline));
+  OpenRegistry& opens = mount_.session.opens();
+  RETURN_IF_ERROR(Writes(flags) ? opens.Begin(inode, deadline)
+                                : opens.BeginReading(inode, deadline));
   Result<Opened> opened = SendOpen(metadata, who, inode, flags);
+  if (!Writes(flags)) opens.EndReading(session, inode);
   mount_.session.Release(session, inode);
   return opened;
 }

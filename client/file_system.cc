@@ -781,11 +781,18 @@ Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
   write_back_.BeforeFsync(file->inode);
   RETURN_IF_ERROR(reopener_.Run(
       file, [&](FileHandle& handle) { return file_operations_.Fsync(handle, scope); }));
+  // `sync FILE` follows the writer's close, without which a crash would leave the file abandoned.
+  if ((file->flags & O_ACCMODE) == O_RDONLY) {
+    RETURN_IF_ERROR(
+        selective_.ReportClosesAtOrBelow(file->inode, Deadline::After(options_.timeout)));
+    RETURN_IF_ERROR(metadata_operations_.SyncChanges(file->inode, reopener_.Newest(file)->session));
+  }
   return reopener_.CheckNothingLost(file);
 }
 
 Status Mount::FsyncDirectoryFor(InodeId inode, const DirectorySyncer& syncer) {
   RETURN_IF_ERROR(selective_.SyncClosedBelow(inode, syncer, options_.timeout));
+  RETURN_IF_ERROR(selective_.ReportClosesAtOrBelow(inode, Deadline::After(options_.timeout)));
   Status committed = metadata_operations_.SyncChanges(inode, SessionId());
   LossLog& losses = session_.losses();
   if (!losses.HasUntold()) return committed;

@@ -324,6 +324,7 @@ Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId i
     if (const FileStatePtr open = mount_.files.Find(inode)) {
       open->writer().tokens().LearnAfterChange(response.token());
       open->writer().LearnOwnChange(response);
+      if (change.size) open->writer().OnTruncated();
       if (change.size) open->pages()->AwaitRaisedSize();
     }
     return OkStatus();

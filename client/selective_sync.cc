@@ -32,9 +32,8 @@ Status SelectiveSync::ReportCloses(const FileFilter& filter, Deadline deadline) 
   };
   for (const FileStatePtr& file : mount_.files.Active()) {
     const auto is_closing = [&] {
-      return file->writer().IsEndingIntent() && file->writer().IsClean() &&
-             !file->writer().IsUnlinked() && filter(file->id()) &&
-             mount_.files.Find(file->id()) == file;
+      return file->writer().IsEndingIntent() && !file->writer().IsUnlinked() &&
+             filter(file->id()) && mount_.files.Find(file->id()) == file;
     };
     for (Backoff backoff; is_closing();) {
       if (!backoff.Sleep(deadline)) return timed_out();
@@ -51,6 +50,11 @@ Status SelectiveSync::ReportCloses(const FileFilter& filter, Deadline deadline) 
     if (!awaited.empty() && !backoff.Sleep(deadline)) return timed_out();
   }
   return OkStatus();
+}
+
+Status SelectiveSync::ReportClosesAtOrBelow(InodeId top, Deadline deadline) {
+  return ReportCloses([&](InodeId file) { return file == top || IsKnownBelow(file, top); },
+                      deadline);
 }
 
 bool SelectiveSync::IsKnownBelow(InodeId file, InodeId top) const {

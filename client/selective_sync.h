@@ -29,6 +29,7 @@ class SelectiveSync {
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId top, Duration timeout);
   // Waits until the closes of written files are committed, or queued with the changes of names.
   Status ReportCloses(const FileFilter& filter, Deadline deadline);
+  Status ReportClosesAtOrBelow(InodeId top, Deadline deadline);
   // Syncs the closed files below the directory. It costs no request if there are none.
   Status SyncClosedBelow(InodeId directory, const DirectorySyncer& syncer, Duration timeout);
   Status SyncAllFor(const Identity& who, InodeId top, Duration timeout);

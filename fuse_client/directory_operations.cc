@@ -51,6 +51,7 @@ void SyncDirectory(fuse_req_t request, fuse_ino_t inode, int, fuse_file_info*) {
       .uid = caller.uid,
       .covers_all_users = [&] { return caller.uid == 0 || name() == "sync" || name().empty(); },
       .program = [&] { return std::hash<std::string>()(name()) ^ caller.uid; }};
+  AwaitReleases(request);
   ReplyStatus(request, FileSystemOf(request).FsyncDirectoryFor(InodeOf(inode), syncer));
 }
 

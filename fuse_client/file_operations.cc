@@ -149,6 +149,7 @@ void Flush(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
 
 void Sync(fuse_req_t request, fuse_ino_t, int only_data, fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
+  if (!HandleOf(file)->is_writable) AwaitReleases(request);
   ReplyStatus(request, only_data != 0 ? files.Fdatasync(FileOf(file)) : files.Fsync(FileOf(file)));
 }
 

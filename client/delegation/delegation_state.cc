@@ -241,21 +241,27 @@ uint64_t DelegationState::BeginDirect(const v1::Command& command) {
 }
 
 uint64_t DelegationState::BeginClose(v1::CloseRequest& request) {
-  const absl::flat_hash_set<uint64_t> extended(request.extended().begin(),
-                                               request.extended().end());
   v1::CloseRequest rest;
   rest.set_session(request.session());
+  for (const uint64_t inode : request.extended()) {
+    if (local_.EndIntent(InodeId(inode))) {
+      chunk_commits_[InodeId(inode)] = newest_change_ =
+          queue_.newest();  // It is like a last commit.
+      continue;
+    }
+    Drop(InodeId(inode));
+    rest.add_extended(inode);
+  }
   for (const uint64_t inode : request.inodes()) {
-    if (local_.Close(InodeId(inode), extended.contains(inode))) continue;
+    if (local_.Close(InodeId(inode))) continue;
     Drop(InodeId(inode));
     rest.add_inodes(inode);
-    if (extended.contains(inode)) rest.add_extended(inode);
   }
   // These were delegated after they were opened, so their rows show them as closed (rule C11).
   for (const v1::OpenedFile& file : request.opened()) Drop(InodeId(file.inode()));
   rest.mutable_opened()->Swap(request.mutable_opened());
   request = std::move(rest);
-  if (request.inodes().empty() && request.opened().empty()) return 0;
+  if (NamesNoFile(request)) return 0;
   ++direct_requests_;
   return dropped_through_;
 }

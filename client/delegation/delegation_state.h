@@ -23,6 +23,10 @@
 
 namespace cairn::client {
 
+inline bool NamesNoFile(const v1::CloseRequest& request) {
+  return request.inodes().empty() && request.extended().empty() && request.opened().empty();
+}
+
 struct DelegationTiming {
   Duration batch_delay = BufferLimits().batch_delay;
   Duration idle = BufferLimits().idle_delegation;
@@ -113,7 +117,7 @@ class DelegationState {
   bool OnBatchRefused();
 
   uint64_t newest() const { return queue_.newest(); }
-  uint64_t newest_change() const { return newest_change_; }  // This leaves out opens and closes.
+  uint64_t newest_change() const { return newest_change_; }  // It omits opens and plain closes.
   // Returns what the fsync of a file waits for. It also leaves out the commits of other files'
   // chunks, which no system call has ordered before it.
   uint64_t NewestChangeForFsync(InodeId file) const;

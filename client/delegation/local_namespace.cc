@@ -330,27 +330,29 @@ bool LocalNamespace::ConfirmClosed(InodeId inode) {
   return state != nullptr && queue_.Amend(std::exchange(state->open_commit, 0), *closed);
 }
 
-bool LocalNamespace::Close(InodeId inode, bool ends_intent) {
+bool LocalNamespace::RunAtClose(v1::Command command, InodeId inode, bool stays_open) {
+  v1::QueuedChange change;
+  const std::optional<Result<Applied>> applied = Apply(command, change);
+  if (!applied || !*applied) return false;
+  DelegatedInode& state = *rows_.Find(inode);
+  state.open = state.open && stays_open;
+  state.writes = false;
+  state.last_change = queue_.newest() + 1;
+  NoteUse(inode, change);
+  queue_.Add(std::move(change), clock_.Now());
+  return true;
+}
+
+bool LocalNamespace::EndIntent(InodeId inode) {
+  v1::Command end;
+  end.mutable_end_extend()->set_session(session_.value);
+  end.mutable_end_extend()->add_inodes(inode.value);
+  return FindRecord(inode) && RunAtClose(std::move(end), inode, /*stays_open=*/true);
+}
+
+bool LocalNamespace::Close(InodeId inode) {
   const std::optional<v1::InodeRecord> record = FindRecord(inode);
   if (!record) return false;
-  const auto run = [&](v1::Command command, bool open) {
-    v1::QueuedChange change;
-    const std::optional<Result<Applied>> applied = Apply(command, change);
-    if (!applied || !*applied) return false;
-    DelegatedInode& state = *rows_.Find(inode);
-    state.open = state.open && open;
-    state.writes = false;
-    state.last_change = queue_.newest() + 1;
-    NoteUse(inode, change);
-    queue_.Add(std::move(change), clock_.Now());
-    return true;
-  };
-  if (ends_intent) {
-    v1::Command end;
-    end.mutable_end_extend()->set_session(session_.value);
-    end.mutable_end_extend()->add_inodes(inode.value);
-    if (!run(std::move(end), /*open=*/true)) return false;
-  }
   if (record->attributes().links() > 0) {
     SetOpen(inode, false);
     return true;
@@ -358,7 +360,7 @@ bool LocalNamespace::Close(InodeId inode, bool ends_intent) {
   v1::Command release;
   release.mutable_release_orphan()->set_inode(inode.value);
   release.mutable_release_orphan()->set_session(session_.value);
-  return run(std::move(release), /*open=*/false);
+  return RunAtClose(std::move(release), inode, /*stays_open=*/false);
 }
 
 LocalReply LocalNamespace::ReplyTo(const v1::Command& command, const v1::Outcome& outcome,

@@ -53,8 +53,9 @@ class LocalNamespace {
   // REQUIRES: the command has its time.
   std::optional<LocalReply> Run(v1::Command& command, InodeId& missing,
                                 const ChangeFilter& filter = nullptr);
-  // Closes a file, and with `ends_intent` its write intent. Returns whether it did.
-  bool Close(InodeId inode, bool ends_intent);
+  // These two return false if the leader must do it.
+  bool EndIntent(InodeId inode);
+  bool Close(InodeId inode);
   // The file's last commit no longer keeps it open. Returns false unless that is still to be sent.
   bool ConfirmClosed(InodeId inode);
 
@@ -95,6 +96,7 @@ class LocalNamespace {
                                        const ChangeFilter& filter = nullptr);
   void FollowChanges(const ChangeSet& changes, v1::QueuedChange& change);
   void NoteUse(InodeId inode, v1::QueuedChange& change);
+  bool RunAtClose(v1::Command command, InodeId inode, bool stays_open);
   void SetOpen(InodeId inode, bool open);
   LocalReply ReplyTo(const v1::Command& command, const v1::Outcome& outcome,
                      const CommandTargets& targets, const Before& before) const;

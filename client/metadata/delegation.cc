@@ -252,7 +252,7 @@ Result<Delegation::DirectRequest> Delegation::Close(v1::CloseRequest& request, D
   FollowSession();
   if (SessionId(request.session()) != state_.session()) return DirectRequest();
   const uint64_t change = state_.BeginClose(request);
-  if (request.inodes().empty() && request.opened().empty()) return DirectRequest();
+  if (NamesNoFile(request)) return DirectRequest();
   return HoldDirect(change, deadline);
 }
 

@@ -24,6 +24,20 @@ void OpenRegistry::Reset(SessionId session) {
 }
 
 Status OpenRegistry::Begin(InodeId inode, Deadline deadline) {
+  return BeginOpen(inode, deadline, /*only_reads=*/false);
+}
+
+Status OpenRegistry::BeginReading(InodeId inode, Deadline deadline) {
+  return BeginOpen(inode, deadline, /*only_reads=*/true);
+}
+
+void OpenRegistry::EndReading(SessionId session, InodeId inode) {
+  absl::MutexLock lock(&mu_);
+  const auto hold = holds_.find(inode);
+  if (session == session_ && hold != holds_.end()) --hold->second.opening_readers;
+}
+
+Status OpenRegistry::BeginOpen(InodeId inode, Deadline deadline, bool only_reads) {
   absl::MutexLock lock(&mu_);
   auto settled = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     return !closing_.contains(inode) && !closing_alone_.contains(inode);
@@ -32,6 +46,8 @@ Status OpenRegistry::Begin(InodeId inode, Deadline deadline) {
     return Status::Error(ErrorCode::kDeadlineExceeded, "timed out closing inode {}", inode.value);
   }
   Hold& hold = holds_[inode];
+  hold.only_reads = only_reads && (hold.count == 0 || hold.only_reads);
+  if (only_reads) ++hold.opening_readers;
   ++hold.count;
   hold.needs_close = true;
   return OkStatus();
@@ -50,8 +66,8 @@ bool OpenRegistry::BeginUnderLease(SessionId session, InodeId inode, const std::
   const auto [hold, fresh] = holds_.try_emplace(inode);
   // After an ordinary open such a file can stay idle, with the tokens for both reading and writing.
   if (!fresh && !unreported_.contains(inode)) return false;
+  if (fresh) hold->second = {.needs_close = queue_.contains(inode), .only_reads = true};
   ++hold->second.count;
-  if (fresh) hold->second.needs_close = queue_.contains(inode);
   unreported_.try_emplace(inode, token);
   return true;
 }
@@ -108,7 +124,13 @@ void OpenRegistry::Release(SessionId session, InodeId inode, IntentState intent)
   if (intent == IntentState::kActive) extended_.insert(inode);
   if (intent == IntentState::kTainted) tainted_.insert(inode);
   auto it = holds_.find(inode);
-  if (it == holds_.end() || --it->second.count > 0) return;
+  if (it == holds_.end()) return;
+  if (Hold& hold = it->second; --hold.count > 0) {
+    if (intent != IntentState::kActive) return;
+    hold.only_reads = hold.count == hold.opening_readers;
+    if (hold.only_reads) queue_.insert(inode);
+    return;
+  }
   if (it->second.needs_close) queue_.insert(inode);
   holds_.erase(it);
   unreported_.erase(inode);
@@ -146,12 +168,15 @@ bool OpenRegistry::IsTainted(SessionId session, InodeId inode) const {
 
 std::vector<InodeId> OpenRegistry::TakeClosable(size_t most) {
   absl::MutexLock lock(&mu_);
+  std::vector<InodeId> closable;
   for (auto it = queue_.begin(); it != queue_.end() && closing_.size() < most;) {
-    if (!holds_.contains(*it)) closing_.insert(*it);
+    const auto hold = holds_.find(*it);
+    if (hold == holds_.end()) closable.push_back(*it);
+    if (hold == holds_.end() || (hold->second.only_reads && IsExtended(*it))) closing_.insert(*it);
     queue_.erase(it++);
   }
   if (!closing_.empty()) ++rounds_;
-  return {closing_.begin(), closing_.end()};
+  return closable;
 }
 
 std::vector<InodeId> OpenRegistry::ClosingExtended() const {

@@ -22,7 +22,7 @@ namespace cairn::client {
 enum class IntentState {
   kNone,
   kActive,   // It may list the session as a writer. A Close or a last commit ends that.
-  kTainted,  // Uncommitted bytes may lie past the size, so the intent lasts as long as the session.
+  kTainted,  // Uncommitted bytes may lie past the size, so no Close ends the intent.
 };
 
 // The metaserver keeps a set, not a count, so an Open must never overtake, or be overtaken by, the
@@ -35,6 +35,9 @@ class OpenRegistry {
 
   // Takes a hold. Returns kDeadlineExceeded if a Close of this inode is still in flight.
   Status Begin(InodeId inode, Deadline deadline);
+  // These enclose a read-only open. Readers do not delay the end of an earlier write intent.
+  Status BeginReading(InodeId inode, Deadline deadline);
+  void EndReading(SessionId session, InodeId inode);  // The hold must still be released.
   void Retain(InodeId inode);
   // Releases a hold; the last release queues the Close. Does nothing if `session` has ended. The
   // registry keeps `intent` until a Close has reported it, even if the file is opened again.
@@ -65,7 +68,7 @@ class OpenRegistry {
 
   // Dequeues and returns the inodes that may be closed now, if any. FinishClose() must follow.
   std::vector<InodeId> TakeClosable(size_t most);
-  // Returns the inodes from TakeClosable() that have a write intent and are fully committed.
+  // Returns the inodes whose write intent ends with that Close. Some may stay open for reading.
   std::vector<InodeId> ClosingExtended() const;
   // Queues the inodes again if the Close was not delivered.
   void FinishClose(bool delivered);
@@ -93,8 +96,11 @@ class OpenRegistry {
   struct Hold {
     uint64_t count = 0;
     bool needs_close = true;  // The leader may have heard of it.
+    uint64_t opening_readers = 0;
+    bool only_reads = false;
   };
 
+  Status BeginOpen(InodeId inode, Deadline deadline, bool only_reads);
   bool IsExtended(InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 
   std::atomic<size_t> idle_{0};

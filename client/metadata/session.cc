@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cairn/v1/metadata.pb.h"
+#include "client/delegation/delegation_state.h"
 #include "client/metadata/conversions.h"
 #include "client/metadata/delegation.h"
 #include "common/backoff.h"
@@ -390,12 +391,12 @@ bool Session::SendCloses(SessionId session) {
   request.set_session(session.value);
   for (InodeId inode : opens_.TakeClosable(kMostCloses)) request.add_inodes(inode.value);
   opens_.AddUnreported(request);
-  if ((request.inodes().empty() && request.opened().empty()) || session == SessionId{}) {
+  const std::vector<InodeId> extended = opens_.ClosingExtended();
+  for (const InodeId inode : extended) request.add_extended(inode.value);
+  if (NamesNoFile(request) || session == SessionId{}) {
     opens_.FinishClose(true);
     return false;
   }
-  const std::vector<InodeId> extended = opens_.ClosingExtended();
-  for (const InodeId inode : extended) request.add_extended(inode.value);
   const Status closed = DeliverCloses(request);
   if (closed.ok()) opens_.OnReported(request);
   // Even a failed request may have ended some intents.
@@ -408,7 +409,7 @@ bool Session::SendCloses(SessionId session) {
 Status Session::DeliverCloses(v1::CloseRequest request) {
   const Deadline deadline = Deadline::After(kSessionRequestTimeout);
   ASSIGN_OR_RETURN(const Delegation::DirectRequest direct, delegation_->Close(request, deadline));
-  if (request.inodes().empty() && request.opened().empty()) return OkStatus();
+  if (NamesNoFile(request)) return OkStatus();
   std::optional<HeldNumber> number;
   if (request.extended_size() > 0) {
     request.mutable_end_id()->set_session(request.session());

@@ -211,7 +211,7 @@ Result<uint64_t> RangeWriter::Copy(FileWriter& file, const Copying& copying) {
     const auto next = [&] { return frames.Next(chunks_->CopyFrameBytes()); };
     RangeOutcome outcome = SendFrames(*chunks_, file, next, timeout_);
     // Frames after the failed one may have been stored beyond the file's size.
-    if (!outcome.status.ok()) file.TaintIntent();
+    if (!outcome.status.ok()) file.OnDirectWriteFailed(end);
     copied = std::clamp(outcome.failed_at, copying.offset, end) - copying.offset;
     if (copied == 0 && outcome.written.runs.empty()) return outcome.status;
     // They may also have changed bytes inside it, which needs a commit even if none is counted.

@@ -321,7 +321,7 @@ void FileWriter::OnTimer() {
   {
     absl::MutexLock lock(&mu_);
     timer_armed_ = false;
-    clean = rounds_.IsClean();
+    clean = rounds_.IsClean() && !IsEmptyCommitDue();
     charges_.ReleaseCommitted();  // Their writes may have been dropped.
     rounds_.RequestFlush();
   }
@@ -506,7 +506,7 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
   }
   if (frame.end() > contents_.attributes().size() &&
       intent_.Covers(contents_.ChunkOf(frame.offset))) {
-    intent_.Taint();  // The frame may have been stored all the same.
+    NoteFailedWrite(frame.end());  // The frame may have been stored all the same.
   }
   commits_.OnFrameLost();
 }
@@ -516,7 +516,8 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
 bool FileWriter::IsEmptyCommitDue() const {
   const bool ends_intent = must_end_intent_ && references_.has_handles() &&
                            !references_.has_writers() && intent_.state() == IntentState::kActive;
-  return (ends_intent || must_report_loss_) && commits_.MayBegin() && rounds_.IsClean();
+  return (ends_intent || must_report_loss_ || MustReportFailedWrites()) && commits_.MayBegin() &&
+         rounds_.IsClean();
 }
 
 void FileWriter::MaybeCommit() {
@@ -543,10 +544,12 @@ v1::CommitWriteRequest FileWriter::BeginCommit() {
 
   // The last commit of a closed file ends the intent. A small file needs no chunkserver, so its
   // commit begins before the kernel has released the handle.
-  const bool closed = !references_.has_writers() ||
-                      (references_.closing() && fits_inline && !admission_.rest_of_append());
+  const bool closed =
+      !references_.has_writers() || (references_.closing() && fits_inline &&
+                                     !intent_.failed_end() && !admission_.rest_of_append());
   const bool complete = contents_.buffer().empty() && !contents_.commits().has_waiting();
   request.set_last(closed && complete && !promotes && intent_.EndWithCommit());
+  if (const auto end = intent_.failed_end(); end && request.last()) request.set_failed_end(*end);
   const bool has_feed = context_.metadata->session().cluster_version() >= kBooksClusterVersion;
   if (request.last() && references_.OnIntentEnding(has_feed)) request.set_keeps_open(true);
   if (complete && !promotes) must_end_intent_ = false;
@@ -572,7 +575,10 @@ void FileWriter::Commit(v1::CommitWriteRequest request) {
   if (reply.has_value()) ReleaseLeaseIfLast(request);
   {
     absl::MutexLock lock(&mu_);
-    if (!OnCommitReply(reply)) return ArmTimer();
+    if (!OnCommitReply(reply)) {
+      marks_with_next_commit_ |= request.has_lost_writes();
+      return ArmTimer();
+    }
   }
   if (access_time) context_.access_times->Committed(id(), *access_time);
   Advance();
@@ -603,9 +609,12 @@ bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
       commits_.RetryAfterError(reply.error());
       return false;
     }
-    RecordLoss(reply.error());
-    if (!writes.runs.empty()) intent_.Taint();
+    if (writes.first_write != kNoWrite) RecordLoss(reply.error());
+    if (!writes.runs.empty()) NoteFailedWrite(writes.end);
   }
+  // The same report would be refused again.
+  if (!reply && intent_.failed_end() && contents_.commits().in_flight().first_write == kNoWrite)
+    intent_.Taint();
   FinishCommit();
   return true;
 }

@@ -150,6 +150,7 @@ class FileWriter final : public ReadableFile {
   // The file was truncated to nothing, so earlier writes no longer matter. REQUIRES: writes are
   // paused.
   void OnEmptied();
+  void OnTruncated();
   // Returns the last loss since the file was emptied, also if it has no name.
   Status LastLoss() const;
   // The kernel drops a page that it could not write back.
@@ -172,7 +173,7 @@ class FileWriter final : public ReadableFile {
   Status ReserveRange(uint64_t begin, uint64_t end);
   UncommittedWrites OnDirectWriteAck(uint64_t offset, const WriteAck& ack);
   Status CommitDirectWrite(UncommittedWrites writes, bool clear_set_id);
-  void TaintIntent();
+  void OnDirectWriteFailed(uint64_t end);
 
   // Handles.
 
@@ -196,7 +197,7 @@ class FileWriter final : public ReadableFile {
   void MakeHandleReader();
   void RemoveReader();
   bool HasHandles() const;
-  // Returns whether the last writer has closed the file, and its intent is about to end.
+  // Returns whether the file is closed and committed, and its intent is about to end.
   bool IsEndingIntent() const;
   // The file has lost its last name. Its writes are abandoned with its last handle.
   void OnUnlinked();
@@ -298,8 +299,10 @@ class FileWriter final : public ReadableFile {
   void Send(const Segment& frame);
   void OnFrameDone(const Segment& frame, const Status& status, const WriteAck& ack);
   void DropFrame(const Segment& frame, const Status& cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoteFailedWrite(uint64_t end) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   // Committed.
+  bool MustReportFailedWrites() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool SyncNeedsCommit(SyncScope scope) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool IsEmptyCommitDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void MaybeCommit();

@@ -372,9 +372,9 @@ Status FileWriter::CommitDirectWrite(UncommittedWrites writes, bool clear_set_id
   return Flush();
 }
 
-void FileWriter::TaintIntent() {
+void FileWriter::OnDirectWriteFailed(uint64_t end) {
   absl::MutexLock lock(&mu_);
-  intent_.Taint();
+  NoteFailedWrite(end);
 }
 
 // A request that names chunks, even none, does not queue behind the mounts that want to write.

@@ -86,7 +86,7 @@ void FileWriter::FailPromotion(const Status& cause) {
     absl::MutexLock lock(&mu_);
     contents_.commits().in_flight().small.empty() ? errors_.Record(cause) : RecordLoss(cause);
     contents_.set_inline_forbidden(false);
-    intent_.Taint();
+    NoteFailedWrite(contents_.Size());
     refused = intent_.Refused();
     FinishCommit();
   }

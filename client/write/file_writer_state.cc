@@ -112,8 +112,25 @@ void FileWriter::RecordPowerLoss(const Status& cause) {
   LogLoss(v1::MountLoss::CAUSE_POWER_LOST, cause);
 }
 
+void FileWriter::NoteFailedWrite(uint64_t end) {
+  const Session& current = context_.metadata->session();
+  const bool can_report =
+      current.cluster_version() >= kSharedHostsClusterVersion && current.Current() == session();
+  can_report ? intent_.OnWriteFailed(end) : intent_.Taint();
+}
+
+bool FileWriter::MustReportFailedWrites() const {
+  return intent_.failed_end() && !references_.has_writers();
+}
+
+void FileWriter::OnTruncated() {
+  absl::MutexLock lock(&mu_);
+  intent_.OnTruncated();
+}
+
 void FileWriter::OnEmptied() {
   absl::MutexLock lock(&mu_);
+  intent_.OnTruncated();
   syncs_.ForgetOwnWrites();
   marks_with_next_commit_ = false;
   last_loss_ = OkStatus();
@@ -178,6 +195,7 @@ void FileWriter::RemoveHandle() {
   }
   references_.RemoveHandle();
   if (!references_.has_writers()) admission_.ForgetRestOfAppend();
+  if (MustReportFailedWrites()) context_.pool->Submit([self = Shared()] { self->Advance(); });
   if (references_.has_handles()) {
     must_end_intent_ = !references_.has_writers() && intent_.state() == IntentState::kActive;
     if (must_end_intent_) context_.pool->Submit([self = Shared()] { self->Advance(); });
@@ -190,7 +208,8 @@ void FileWriter::RemoveHandle() {
 
 bool FileWriter::IsEndingIntent() const {
   absl::MutexLock lock(&mu_);
-  if (is_telling_written_) return true;
+  if (!rounds_.IsCommitted(rounds_.newest())) return false;
+  if (is_telling_written_ || MustReportFailedWrites()) return true;
   return !references_.has_writers() && intent_.state() == IntentState::kActive &&
          (!references_.has_handles() || must_end_intent_ || intent_.ending());
 }
@@ -251,7 +270,8 @@ bool FileWriter::HasHandles() const {
 
 std::optional<FileWriter::IdleState> FileWriter::StateIfIdle() const {
   absl::MutexLock lock(&mu_);
-  if (references_.has_handles() || !rounds_.IsClean() || commits_.paused() || must_report_loss_) {
+  if (references_.has_handles() || !rounds_.IsClean() || commits_.paused() || must_report_loss_ ||
+      MustReportFailedWrites()) {
     return std::nullopt;
   }
   return IdleState{contents_.attributes(), intent_.state(), syncs_.pending(), errors_.unreported()};

@@ -5,7 +5,7 @@
 namespace cairn::client {
 
 IntentState WriteIntent::state() const {
-  if (tainted_) return IntentState::kTainted;
+  if (tainted_ || failed_end_) return IntentState::kTainted;
   return active_ ? IntentState::kActive : IntentState::kNone;
 }
 
@@ -55,7 +55,17 @@ bool WriteIntent::EndWithCommit() {
 }
 
 void WriteIntent::CommitAnswered(bool accepted) {
-  if (std::exchange(ending_, false) && accepted) active_ = false;
+  if (!std::exchange(ending_, false) || !accepted) return;
+  active_ = false;
+  failed_end_.reset();
+}
+
+void WriteIntent::OnWriteFailed(uint64_t end) {
+  if (active_) failed_end_ = std::max(failed_end_.value_or(0), end);
+}
+
+void WriteIntent::OnTruncated() {
+  if (failed_end_) failed_end_ = 0;
 }
 
 }  // namespace cairn::client

@@ -48,14 +48,21 @@ class WriteIntent {
   // REQUIRES: nothing else of the file is uncommitted.
   bool EndWithCommit();
   void CommitAnswered(bool accepted);
-  // Bytes that no commit will cover may be stored past the size. An active intent then lasts as
-  // long as the session, whose end trims them.
+
+  // Bytes before `end` that no commit will cover may be stored past the size. Only a commit that
+  // reports failed_end() can end the intent then, and it has them trimmed.
+  void OnWriteFailed(uint64_t end);
+  void OnTruncated();  // The writer has chosen the size, so nothing is missing any more.
+  std::optional<uint64_t> failed_end() const { return tainted_ ? std::nullopt : failed_end_; }
+  // No such commit is possible. An active intent lasts as long as the session, whose end trims
+  // them.
   void Taint() { tainted_ = tainted_ || active_; }
 
  private:
   RunSet reserved_;
   std::vector<Segment> waiting_;
   std::optional<v1::ChunkRun> requested_;
+  std::optional<uint64_t> failed_end_;
   bool active_ = false;
   bool ending_ = false;
   bool tainted_ = false;

@@ -83,6 +83,16 @@ v1::CommitWriteRequest MergedWithOthers(v1::CommitWriteRequest request,
   return request;
 }
 
+// Returns whether the file was cut.
+Result<bool> EndIntentIfLast(const v1::CommitWriteRequest& request, v1::InodeRecord& inode,
+                             MetadataTransaction& txn) {
+  if (!request.last()) return false;
+  const SessionId session(request.id().session());
+  if (request.has_failed_end() && txn.state().cluster_version() >= kSharedHostsClusterVersion)
+    return RemoveFailedExtender(session, request.failed_end(), inode, txn);
+  return RemoveExtender(session, inode, txn, request.keeps_open());
+}
+
 Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWriteRequest& request,
                                v1::InodeRecord& inode, MetadataTransaction& txn) {
   v1::Outcome outcome;
@@ -118,11 +128,7 @@ Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWrite
   }
   const bool counted = TakePresent(request, *limit, attributes.size(), *inode.mutable_file());
   if (request.has_modify_time()) txn.NoteEvent(v1::CHANGE_MODIFIED, inode);
-  bool cut = false;
-  if (request.last()) {
-    const SessionId session(request.id().session());
-    ASSIGN_OR_RETURN(cut, RemoveExtender(session, inode, txn, request.keeps_open()));
-  }
+  ASSIGN_OR_RETURN(const bool cut, EndIntentIfLast(request, inode, txn));
   const bool lost = request.has_lost_writes() && *limit > 0 &&
                     txn.state().cluster_version() >= kDeletionsClusterVersion;
   if (lost)

@@ -74,6 +74,20 @@ Result<bool> RemoveExtender(SessionId session, v1::InodeRecord& inode, MetadataT
   return cut;
 }
 
+Result<bool> RemoveFailedExtender(SessionId session, uint64_t failed_end, v1::InodeRecord& inode,
+                                  MetadataTransaction& txn) {
+  const std::string key = schema::ExtendKey(InodeId(inode.attributes().inode()));
+  ASSIGN_OR_RETURN(auto row, LoadRow<v1::ExtendRecord>(txn, key));
+  if (!row) return false;
+  Sessions& sessions = *row->mutable_sessions();
+  AddSession(sessions, kGoneSession);
+  std::rotate(sessions.begin(), sessions.end() - 1, sessions.end());  // The last one writes.
+  txn.Put(key, *row);
+  const bool is_short = inode.attributes().size() < failed_end;
+  if (is_short) txn.NoteEvent(v1::CHANGE_ABANDONED, inode);
+  return RemoveExtender(session, inode, txn, /*keeps_open=*/is_short);
+}
+
 Result<bool> CutForTheGone(v1::InodeRecord& inode, MetadataTransaction& txn) {
   const std::string key = schema::ExtendKey(InodeId(inode.attributes().inode()));
   ASSIGN_OR_RETURN(const auto row, LoadRow<v1::ExtendRecord>(txn, key));

@@ -14,6 +14,8 @@ namespace cairn {
 // A row remembers so many runs; more gaps than that are filled: chunks that were never written cost
 // the trimmer a look.
 inline constexpr int kMaxExtendRuns = 64;
+// No session has this id, so it stands for a writer that is gone.
+inline constexpr SessionId kGoneSession{UINT64_MAX};
 
 // `session` may write chunks [first, first + count) past the size; none of them: only within it.
 // `shared`: every session of the row may hold ranges from now on (rule L15).
@@ -25,6 +27,11 @@ Status AddExtender(InodeId inode, SessionId session, const v1::ChunkRun& chunks,
 // counts as written when no living writer is left.
 Result<bool> RemoveExtender(SessionId session, v1::InodeRecord& inode, MetadataTransaction& txn,
                             bool keeps_open = false);
+
+// The same after failed writes, which may be stored past the size. They are cut like those of a
+// session that is gone. The file counts as abandoned if it is shorter than `failed_end`.
+Result<bool> RemoveFailedExtender(SessionId session, uint64_t failed_end, v1::InodeRecord& inode,
+                                  MetadataTransaction& txn);
 
 // If nobody but sessions that are gone wrote past the size, cuts the file there (true: `inode` has
 // to be stored). While a living one does the cut waits for it, or what was acknowledged to that one

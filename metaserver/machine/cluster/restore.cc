@@ -21,8 +21,6 @@
 namespace cairn {
 namespace {
 
-// Stands for the mounts of the old cluster that wrote after the backup. No session has this id.
-constexpr SessionId kOldClusterSession{UINT64_MAX};
 // The old cluster has gone through fewer eras than this since the backup.
 constexpr uint64_t kRestoreEraStep = uint64_t{1} << 32;
 
@@ -171,7 +169,8 @@ Status CutRestoredFile(InodeId id, MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(auto inode, FindInodeRow(txn, id));
   if (!inode || !IsRegularFile(*inode)) return OkStatus();
   inode->mutable_file()->set_generation(inode->file().generation() + kRestoreGenerationStep);
-  RETURN_IF_ERROR(AddExtender(id, kOldClusterSession, {}, txn));
+  // The mounts of the old cluster may have written after the backup.
+  RETURN_IF_ERROR(AddExtender(id, kGoneSession, {}, txn));
   const Result<bool> cut = CutForTheGone(*inode, txn);
   if (!cut && cut.error().code() != ErrorCode::kBusy) return cut.error();
   const InodeId top = TopLayerOf(id, inode->file());

@@ -81,6 +81,29 @@ TEST_F(OpenRegistryTest, RuleL5AFileOpenedAgainBeforeItsCloseWasSentIsNamedByThe
   EXPECT_THAT(registry_.ClosingExtended(), ElementsAre(kOpened));
 }
 
+TEST_F(OpenRegistryTest, AReaderDoesNotDelayTheEndOfAnIntent) {
+  registry_.Retain(kOpened);
+  ASSERT_TRUE(registry_.BeginReading(kOpened, Deadline::After(Duration::zero())).ok());
+  registry_.Release(kSession, kOpened, IntentState::kActive);
+  registry_.EndReading(kSession, kOpened);
+  EXPECT_THAT(registry_.TakeClosable(10), IsEmpty());
+  EXPECT_THAT(registry_.ClosingExtended(), ElementsAre(kOpened));
+  EXPECT_FALSE(Begin(Duration::zero()).ok());
+  registry_.FinishClose(true);
+  registry_.Release(kSession, kOpened);
+  EXPECT_THAT(registry_.TakeClosable(10), ElementsAre(kOpened));
+  EXPECT_THAT(registry_.ClosingExtended(), IsEmpty());
+}
+
+TEST_F(OpenRegistryTest, RuleL5AWriterThatJoinsAReaderKeepsTheIntent) {
+  registry_.Retain(kOpened);
+  registry_.Release(kSession, kOpened, IntentState::kActive);
+  ASSERT_TRUE(registry_.BeginReading(kOpened, Deadline::After(Duration::zero())).ok());
+  ASSERT_TRUE(Begin(Duration::zero()).ok());
+  EXPECT_THAT(registry_.TakeClosable(10), IsEmpty());
+  EXPECT_THAT(registry_.ClosingExtended(), IsEmpty());
+}
+
 TEST_F(OpenRegistryTest, RuleL5WhatIsSpoiltIsNotNamedAnyMore) {
   registry_.Retain(kOpened);
   registry_.Release(kSession, kOpened, IntentState::kActive);

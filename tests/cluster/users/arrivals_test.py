@@ -1,12 +1,15 @@
 """`cairn watch` reports each complete file once, and only when the watcher can read it."""
 
+import itertools
 import os
+import shutil
 import signal
 
 from accounting.books_test import changes, newest
-from harness import main
+from harness import main, wait_until
 from mounts.accepted_writes_test import extra_mount
-from users.shared_host import ADA, BEN, script_as, shared_host, started_as
+from storage.near_full_test import small_disk
+from users.shared_host import ADA, BEN, TEAM, script_as, shared_host, started_as
 
 WAYS = {"written": "cat $1 >$2", "copied": "cp $1 $2", "moved": "cp $1 away; mv away $2",
         "rsynced": "rsync $1 $2", "cloned": "cairn clone $1 $2", "put": "cairn put $2 <$1",
@@ -70,6 +73,9 @@ def an_arrival_has_a_path_that_its_watcher_can_use():
         assert arrivals(private) == ["in/t"]
         assert arrivals("chmod 777 in/t; mkdir -m 700 in/e; chmod 755 in/e") == []
         assert arrivals("mkdir in/a; touch in/a/f; cairn sync .; mv in/a in/b") == ["in/b"]
+        assert arrivals("mkdir -m 750 in/s; touch in/s/f; install -m 600 in/f in/p") == []
+        assert arrivals(f"setfacl -m u:{BEN}:rx in/s; chmod 644 in/p") == ["in/p", "in/s"]
+        assert arrivals(f"setfacl -m g:{TEAM}:rx in/s in/p") == []
         assert arrivals("mkdir in/c.tmp; touch in/c.tmp/f") == []
         for pair in ("in/f in/.new", "in/.new in/f", "in/f new", "new in/f"):
             assert arrivals(f"touch new in/.new; cairn txn --exchange {pair}") == ["in/f"], pair
@@ -125,6 +131,32 @@ for _ in cairn.watch(".", since=0, only="arrived", follow=False): os.system("{ha
             assert seen == "handled\n", seen
 
 
+def a_synced_close_survives_a_crash_of_its_mount():
+    write = "dd if=/dev/zero of=f bs=50k count=1 conv=fsync status=none"
+    with shared_host() as c:
+        for number, (options, sync) in enumerate(itertools.product(
+                ("rw", "dirsync"), ("sync f", "sync .", "exec 3<f; sync ."))):
+            with extra_mount(c, options) as (point, host):
+                script_as(c, 0, f"mkdir {number}; cd {number}; touch .a .b .c; {write}; {sync}; "
+                                f"kill -9 {host}", point)
+            seen = changes(c.mount, "--since", 0, "--only", "arrived")
+            assert len(seen) == number + 1, (options, sync, seen)
+
+
+def a_file_arrives_when_it_is_copied_again_after_a_full_disk():
+    def events(kind):
+        script_as(c, ADA, "cairn sync .", check=False)
+        return [each["path"] for each in changes(c.mount, "--since", 0, "--only", kind)]
+
+    with small_disk("600m"), shared_host(mounts=2) as c:
+        assert "No space" in script_as(c, ADA, "cat /dev/zero >f", check=False).stderr
+        assert (events("arrived"), events("abandoned")) == ([], [f"{c.mount}/f"])
+        script_as(c, ADA, ": >f", c.mounts[1])
+        wait_until(lambda: shutil.disk_usage(c.mount).free > 50 << 20, 60, "free space")
+        script_as(c, ADA, "seq 9000 >f; cairn sync f", c.mounts[1])
+        assert events("arrived") == [f"{c.mount}/f"]
+
+
 if __name__ == "__main__":
     main(each_way_to_deliver_a_file_is_one_arrival,
          a_lagging_mount_shows_a_file_when_its_event_comes,
@@ -133,4 +165,6 @@ if __name__ == "__main__":
          a_small_open_file_does_not_arrive_by_a_new_name,
          the_closed_files_of_a_fresh_tree_arrive_only_with_it,
          a_late_watcher_gets_only_what_is_complete_now,
-         a_slow_handler_is_not_given_a_file_that_has_gone_meanwhile)
+         a_slow_handler_is_not_given_a_file_that_has_gone_meanwhile,
+         a_synced_close_survives_a_crash_of_its_mount,
+         a_file_arrives_when_it_is_copied_again_after_a_full_disk)

@@ -18,6 +18,17 @@ class ExtendersTest : public ExtendingTest {
     command.mutable_set_attributes()->set_drops_untold(true);
     return fs_.Run(command);
   }
+
+  Code CloseAfterFailedWrites(uint64_t session) {
+    v1::Command command;
+    v1::CommitWriteRequest& commit = *command.mutable_commit_write();
+    commit.mutable_id()->set_session(session);
+    commit.mutable_id()->set_sequence(100);
+    commit.set_inode(fs_.Resolve("/x").value);
+    commit.set_last(true);
+    commit.set_failed_end(5 * kMiB);
+    return fs_.Run(command);
+  }
 };
 CAIRN_OVER_BOTH_STORES(ExtendersTest);
 
@@ -31,6 +42,20 @@ TEST_P(ExtendersTest, RuleL5ASessionThatEndsIsCutOffAtTheCommittedSize) {
   EXPECT_EQ(fs_.Stat("/x").size(), kSize);
   EXPECT_EQ(fs_.Runs("/x"), "0+3");
   EXPECT_EQ(fs_.TrimRuns("/x"), "2+4");  // wherever it may have written
+  EXPECT_THAT(fs_.Extenders("/x"), IsEmpty());
+}
+
+TEST_P(ExtendersTest, RuleL5FailedWritesAreCutWhenTheLastWriterCloses) {
+  for (const uint64_t session : {first_, second_}) {
+    fs_.InSession(session);
+    fs_.Extend("/x", 2, 4);
+  }
+  EXPECT_EQ(CloseAfterFailedWrites(second_), Code::kOk);
+  EXPECT_EQ(fs_.Cuts("/x"), "");
+  fs_.InSession(first_);
+  EXPECT_EQ(fs_.CommitLast("/x", kSize, {}, 0), Code::kOk);
+  EXPECT_EQ(fs_.Cuts("/x"), fmt::format("1:{}", kSize));
+  EXPECT_EQ(fs_.TrimRuns("/x"), "2+4");
   EXPECT_THAT(fs_.Extenders("/x"), IsEmpty());
 }
 
