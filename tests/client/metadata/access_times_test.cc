@@ -59,6 +59,7 @@ class AccessTimesTest : public MountTest {
 
 TEST_F(AccessTimesTest, AReadIsSeenAtOnceAndToldLater) {
   MakeFile();
+  ASSERT_TRUE(mount_->ReportCloses(Deadline::After(std::chrono::seconds(20))).ok());
   OpenFilePtr file = Open(inode_, O_RDONLY).file;
   cluster_.script().ForgetEvents();
   for (int i = 0; i < 100; ++i) EXPECT_EQ(Read(file, 0, 4), "text");

@@ -13,7 +13,7 @@ using ::testing::IsEmpty;
 class ExtendTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks.
-  ExtendTest() { KeepNothingInInodes(); }
+  explicit ExtendTest(const FakeClusterOptions& options = {}) : MountTest(options) { KeepNothingInInodes(); }
   // A file of `bytes` that was closed, so that nobody is about to make it longer.
   InodeId MakeClosedFile(const std::string& bytes) {
     OpenFilePtr file = Create("a");
@@ -175,7 +175,24 @@ TEST_F(RuleL5, BytesOfADeadMountDoNotComeBackWhenTheFileIsMadeLonger) {
   mount_->Release(file);
 }
 
-TEST_F(RuleL5, AFrameThatFailedKeepsTheFileAnnouncedUntilTheSessionEnds) {
+TEST_F(RuleL5, AFrameThatFailedIsCutWhenTheFileIsClosed) {
+  OpenFilePtr file = Create("a");
+  const uint64_t generation = Generation();
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted"), true, false, 1});
+  ASSERT_TRUE(Write(file, 0, "data").ok());
+  ExpectCode(mount_->Fsync(file), ErrorCode::kNoSpace);
+  Close(std::move(file));
+  ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
+  EXPECT_THAT(Extended(), IsEmpty());
+  EXPECT_EQ(Generation(), generation + 1);
+}
+
+class RuleL5AtVersion3 : public ExtendTest {
+ protected:
+  RuleL5AtVersion3() : ExtendTest({.cluster_version = 3}) {}
+};
+
+TEST_F(RuleL5AtVersion3, AFrameThatFailedKeepsTheFileAnnouncedUntilTheSessionEnds) {
   OpenFilePtr file = Create("a");
   const uint64_t generation = Generation();
   // Stored, and told otherwise.
@@ -189,7 +206,7 @@ TEST_F(RuleL5, AFrameThatFailedKeepsTheFileAnnouncedUntilTheSessionEnds) {
   EXPECT_EQ(Generation(), generation + 1);  // cut
 }
 
-TEST_F(RuleL5, AFrameThatFailedIsNotForgottenWhenTheFileIsOpenedAgain) {
+TEST_F(RuleL5AtVersion3, AFrameThatFailedIsNotForgottenWhenTheFileIsOpenedAgain) {
   OpenFilePtr file = Create("a");
   const uint64_t generation = Generation();
   cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted"), true, false, 1});
