@@ -7,6 +7,7 @@
 #include "namespace/rows/scan_rows.h"
 #include "namespace/runs.h"
 #include "namespace/times.h"
+#include "namespace/operations/file_cuts.h"
 
 namespace cairn {
 
@@ -47,6 +48,7 @@ Status BeginRemoval(v1::InodeRecord& inode, MetadataTransaction& txn) {
   }
   ASSIGN_OR_RETURN(const ChunkRuns untold, ChunksOfExtenders(id, txn));
   AddRuns(*inode.mutable_file()->mutable_runs(), untold);
+  AddHolesBelowCut(inode, txn, *inode.mutable_file()->mutable_runs());
   txn.Erase(schema::ExtendKey(id));
   if (inode.file().runs().empty()) {
     txn.Erase(schema::OrphanKey(id));

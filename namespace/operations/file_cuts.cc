@@ -11,6 +11,7 @@
 #include "namespace/runs.h"
 #include "namespace/times.h"
 #include "permissions/access.h"
+#include "common/cluster_version.h"
 
 namespace cairn {
 
@@ -65,12 +66,13 @@ Status CutAt(uint64_t size_bytes, v1::InodeRecord& inode, MetadataTransaction& t
     return Status::Error(ErrorCode::kBusy, "{} truncations of inode {} are waiting for cleanup",
                          kMaxCuts, id);
   }
+  ASSIGN_OR_RETURN(ChunkRuns untold, ChunksOfExtenders(id, txn));
+  AddHolesBelowCut(inode, txn, untold);
   file.set_generation(generation);
   file.mutable_cuts()->Swap(&cuts);
   // The chunk the cut falls in, and those of who writes past the size, may have been written and
   // not be told yet.
   const uint64_t first = size_bytes / chunk_size;
-  ASSIGN_OR_RETURN(const ChunkRuns untold, ChunksOfExtenders(id, txn));
   ChunkRuns cut_off = RunsFrom(file.runs(), first);
   if (first < kMaxChunks) AddRun(cut_off, first, first + 1);
   AddRuns(cut_off, RunsFrom(untold, first));
@@ -141,6 +143,15 @@ Cuts KnownCuts(const v1::InodeRecord& inode) {
   Cuts known = inode.finished_cuts();
   for (const v1::Cut& cut : inode.file().cuts()) AppendCut(known, cut.generation(), cut.length());
   return known;
+}
+
+void AddHolesBelowCut(const v1::InodeRecord& inode, const MetadataTransaction& txn,
+                      ChunkRuns& runs) {
+  constexpr uint64_t kMaxChunksSearched = 1U << 16;
+  const Cuts& cuts = inode.file().cuts().empty() ? inode.finished_cuts() : inode.file().cuts();
+  if (cuts.empty() || txn.state().cluster_version() < kSharedHostsClusterVersion) return;
+  const uint64_t chunks = ChunksBelow(cuts.rbegin()->length(), inode.file().layout().chunk_size());
+  if (chunks > 0 && chunks <= kMaxChunksSearched) AddRun(runs, 0, chunks);
 }
 
 void FinishCuts(uint64_t generation, v1::InodeRecord& inode) {

@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "namespace/limits.h"
 #include "namespace/rows/transaction.h"
+#include "namespace/runs.h"
 
 namespace cairn {
 
@@ -37,6 +38,11 @@ std::optional<uint64_t> SmallestCutSince(const v1::InodeRecord& inode, uint64_t 
 // bytes written before a cut may reach a chunk that was not there when it was trimmed. Lengths
 // strictly grow with the generations.
 google::protobuf::RepeatedPtrField<v1::Cut> KnownCuts(const v1::InodeRecord& inode);
+
+// Adds the chunks that a dead mount may have written into holes, which no row lists. The end of its
+// session has cut the file, so they lie below the newest cut (decision 0007).
+void AddHolesBelowCut(const v1::InodeRecord& inode, const MetadataTransaction& txn,
+                      ChunkRuns& runs);
 
 // Cuts up to `generation` have been carried out on every chunk.
 void FinishCuts(uint64_t generation, v1::InodeRecord& inode);

@@ -6,6 +6,7 @@
 #include "common/cluster_version.h"
 #include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/operations/extenders.h"
+#include "namespace/operations/file_cuts.h"
 #include "namespace/operations/sparse_chunks.h"
 #include "namespace/runs.h"
 #include "namespace/snapshot_ids.h"
@@ -64,7 +65,11 @@ Status WriteFrozenLayer(const v1::InodeRecord& stored, const v1::InodeRecord* ne
   ASSIGN_OR_RETURN(*layer.mutable_runs(), ChunksOfExtenders(inode, txn));
   AddRuns(*layer.mutable_runs(), file.runs());
   if (has_tokens) RETURN_IF_ERROR(AddHolesOfWriters(stored, txn, *layer.mutable_runs()));
-  if (next != nullptr) AddRuns(*layer.mutable_runs(), next->file().runs());
+  AddHolesBelowCut(stored, txn, *layer.mutable_runs());
+  if (next != nullptr) {
+    AddRuns(*layer.mutable_runs(), next->file().runs());
+    AddHolesBelowCut(*next, txn, *layer.mutable_runs());
+  }
   ASSIGN_OR_RETURN(const auto trim, LoadRow<v1::TrimRecord>(txn, schema::TrimKey(inode)));
   if (trim) AddRuns(*layer.mutable_runs(), trim->runs());
   layer.set_generation(file.generation());

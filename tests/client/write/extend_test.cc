@@ -13,7 +13,9 @@ using ::testing::IsEmpty;
 class ExtendTest : public MountTest {
  protected:
   // What these tests are about happens to bytes in chunks.
-  explicit ExtendTest(const FakeClusterOptions& options = {}) : MountTest(options) { KeepNothingInInodes(); }
+  explicit ExtendTest(const FakeClusterOptions& options = {}) : MountTest(options) {
+    KeepNothingInInodes();
+  }
   // A file of `bytes` that was closed, so that nobody is about to make it longer.
   InodeId MakeClosedFile(const std::string& bytes) {
     OpenFilePtr file = Create("a");

@@ -184,6 +184,20 @@ TEST_P(ExtendersTest, RuleC11ChunksOfADeadExtenderGoWithTheFile) {
   EXPECT_FALSE(fs_.Find<v1::ExtendRecord>(schema::ExtendKey(inode)).has_value());
 }
 
+TEST_P(ExtendersTest, WhatADeadMountWroteIntoHolesIsTrimmedAndRemoved) {
+  const InodeId inode = fs_.Resolve("/x");
+  fs_.Truncate("/x", 10 * kMiB);
+  fs_.InSession(first_);
+  fs_.Extend("/x", 0, 0);
+  fs_.CloseSession(first_);
+  fs_.InSession(0);
+  fs_.Truncate("/x", 6 * kMiB);
+  EXPECT_EQ(fs_.TrimRuns("/x"), "6+5");
+  EXPECT_EQ(fs_.Runs("/x"), "0+3");
+  fs_.Unlink("/x");
+  EXPECT_EQ(RunsText(fs_.Find<v1::InodeRecord>(schema::InodeKey(inode))->file().runs()), "0+11");
+}
+
 TEST_P(ExtendersTest, ARemovedFileLeavesNoRow) {
   fs_.InSession(first_);
   fs_.MakeFile("/new");
