@@ -118,8 +118,9 @@ class CommandWatch {
     std::this_thread::sleep_for(kFiltersStartWithin);
     const int input = std::max(command_.input, STDIN_FILENO);
     const int result = command_.tail == nullptr ? -1 : command_.tail->result_pipe();
+    std::set<pid_t> readers;
     // A background `git gc`, say, must remove its lock files.
-    if (ReapChildren() && KillChildrenExceptFilters(SIGTERM, input, result).killed > 0)
+    if (ReapChildren() && KillChildrenExceptFilters(SIGTERM, input, result, readers).killed > 0)
       ::dprintf(STDERR_FILENO,
                 "cairn: terminating background processes that the command did not wait for\n");
     for (const Deadline end = Deadline::After(std::chrono::seconds(1));
@@ -127,7 +128,8 @@ class CommandWatch {
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }
     for (const Deadline end = Deadline::After(kCleanUpTime);
-         ReapChildren() && KillChildrenExceptFilters(SIGKILL, input, result).filters > 0;) {
+         ReapChildren() &&
+         KillChildrenExceptFilters(SIGKILL, input, result, readers).filters > 0;) {
       if (end.Passed()) return EndCause::kTimedOut;
       if (const std::optional<EndCause> cause = Wait()) return *cause;
     }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -74,6 +75,26 @@ std::string ReadDescriptorTarget(pid_t process, int descriptor) {
   return error == std::errc::permission_denied ? "/dev/unknown" : target.string();
 }
 
+bool IsShell(pid_t process) {
+  std::error_code error;
+  const auto program = std::filesystem::read_symlink(fmt::format("/proc/{}/exe", process), error);
+  return std::set<std::string>{"bash", "busybox", "dash", "ksh93", "zsh"}.contains(
+      program.filename());
+}
+
+// During `</dev/null`, a shell keeps its real input at a descriptor from 10 upwards.
+std::string FindInput(pid_t process) {
+  std::string input = ReadDescriptorTarget(process, STDIN_FILENO);
+  if (input != "/dev/null" || !IsShell(process)) return input;
+  for (int saved = 10; saved < 20; ++saved) {
+    std::string target = ReadDescriptorTarget(process, saved);
+    struct stat link{};  // Its mode tells which end of the pipe this is.
+    ::lstat(fmt::format("/proc/{}/fd/{}", process, saved).c_str(), &link);
+    if (target.starts_with("pipe:") && (link.st_mode & S_IRUSR) != 0) return target;
+  }
+  return ReadDescriptorTarget(process, STDIN_FILENO);  // The redirection may just have ended.
+}
+
 // During a redirection, a shell keeps its standard output under another number.
 bool HasAnyOpen(pid_t process, const std::set<std::string>& targets) {
   std::error_code error;
@@ -136,15 +157,18 @@ void EndAllDescendants() {
   }
 }
 
-Leftovers KillChildrenExceptFilters(int signal, int input, int result_pipe) {
+Leftovers KillChildrenExceptFilters(int signal, int input, int result_pipe,
+                                    std::set<pid_t>& pipe_readers) {
   const std::set<std::string> result_pipes = FindPipesInto(result_pipe);
   const std::multimap<pid_t, pid_t> children = ReadChildrenByParent();
   const auto [first, last] = children.equal_range(::getpid());
   Leftovers found;
   for (auto child = first; child != last; ++child) {
-    const std::string source = ReadDescriptorTarget(child->second, STDIN_FILENO);
-    const bool has_own_input = !source.starts_with("/dev/") && !source.starts_with("socket:") &&
-                               source != ReadDescriptorTarget(::getpid(), input);
+    const std::string source = FindInput(child->second);
+    bool has_own_input = !source.starts_with("/dev/") && !source.starts_with("socket:") &&
+                         source != ReadDescriptorTarget(::getpid(), input);
+    if (has_own_input && source.starts_with("pipe:")) pipe_readers.insert(child->second);
+    has_own_input |= pipe_readers.contains(child->second);
     const bool writes_result = HasAnyOpen(child->second, result_pipes);
     const bool is_filter =
         writes_result || (has_own_input && ::getsid(child->second) == ::getsid(0));

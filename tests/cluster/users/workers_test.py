@@ -51,6 +51,10 @@ def a_filter_finishes_before_its_job_is_done():
         assert (c.mount / "late").read_text() == "text\n"
         script_as(c, ADA, """cairn lock run lock -- bash -c 'echo text |
             tee >(read line; exec <&-; sleep 2; echo $line >closed)'; cmp late closed""")
+        for body in ("{ sleep 2; } </dev/null; cat >copy",
+                     "cat >kept; sleep 1; exec </dev/null; sleep 2; cp kept copy"):
+            script_as(c, ADA, f"""cairn lock run lock -- bash -c 'echo text | tee >({body})'
+                cmp late copy; rm copy""")
 
 
 def waiting_commands_stop_and_end_at_once():
