@@ -201,7 +201,13 @@ Status IncompleteFiles::Run(InodeId top, Search& search) {
   ASSIGN_OR_RETURN(const Entry entry, files_.GetAttributes(top));
   if (entry.is_incomplete) search.files.push_back({top, ""});
   if (!S_ISDIR(entry.attributes.st_mode)) return OkStatus();
-  const auto usage = FetchUsage(search.who, top, v1::GetUsageRequest::NONE);
+  auto usage = FetchUsage(search.who, top, v1::GetUsageRequest::NONE);
+  // Whoever may not list a directory can still publish it. They get the count, but no names.
+  for (const uid_t user : {entry.attributes.st_uid, uid_t{0}}) {
+    if (usage || usage.error().code() != ErrorCode::kAccessDenied) break;
+    auto counted = FetchUsage({user, entry.attributes.st_gid, {}}, top, v1::GetUsageRequest::NONE);
+    if (counted || MayRetryUnchanged(counted.error().code())) usage = std::move(counted);
+  }
   RETURN_IF_ERROR(IgnoreUnlistable(internal::StatusOf(usage)));
   search.count = usage ? usage->total().incomplete_files() : 0;
   if (search.count > 0) search.directories.push_back({top, ""});

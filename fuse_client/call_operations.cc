@@ -41,16 +41,23 @@ Result<CoveredInodes> CoveredFor(fuse_req_t request, const Identity& who, Descri
   return covered;
 }
 
-// A published file must be complete, even if the mount dies next. The transaction itself reports an
-// outage.
-void CloseSources(fuse_req_t request, std::string_view bytes) {
+// The transaction itself reports a malformed request or an outage.
+Status PrepareContents(fuse_req_t request, std::string_view bytes) {
   v1::TransactRequest transaction;
+  if (!transaction.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return OkStatus();
+  // Unlike a written file, the data of a step cannot inherit the mark of an incomplete input.
+  const auto is_put = [](const v1::Step& step) { return step.kind() == v1::Step::PUT; };
+  if (std::ranges::any_of(transaction.steps(), is_put)) {
+    RETURN_IF_ERROR(
+        ScopesOf(request).CheckInputsOf({KernelLink::CallingThread(), KernelLink::CallingUser()}));
+  }
+  // A published file must be complete, even if the mount dies next.
   const auto has_source = [](const v1::Step& step) { return !step.source().empty(); };
-  if (!transaction.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
-      std::ranges::none_of(transaction.steps(), has_source))
-    return;
-  AwaitReleases(request);
-  (void)FileSystemOf(request).ReportCloses(Deadline::After(std::chrono::seconds(2))).ok();
+  if (std::ranges::any_of(transaction.steps(), has_source)) {
+    AwaitReleases(request);
+    (void)FileSystemOf(request).ReportCloses(Deadline::After(std::chrono::seconds(2))).ok();
+  }
+  return OkStatus();
 }
 
 Result<std::string> RunTransaction(fuse_req_t request, Identity who, InodeId directory,
@@ -60,7 +67,7 @@ Result<std::string> RunTransaction(fuse_req_t request, Identity who, InodeId dir
   ASSIGN_OR_RETURN(CoveredInodes covered, CoveredFor(request, who, calls));
   const TransactionOrigin origin{directory, calls.owner(), KernelLink::CallingThread(),
                                  calls.may_change, std::move(covered.barriers)};
-  CloseSources(request, bytes);
+  RETURN_IF_ERROR(PrepareContents(request, bytes));
   Result<std::string> response = context.files.Transact(who, origin, bytes);
   // The descriptor of a caller that was killed is released while its call goes on.
   if (calls.is_closed) context.files.EndTransactions(calls.owner());

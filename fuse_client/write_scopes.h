@@ -80,6 +80,8 @@ class WriteScopes {
   void OnCloned(Actor caller, absl::FunctionRef<Result<LostFiles>()> check);
   // A snapshot keeps what the job has written, even if the job removes it next.
   Status BeforeSnapshot(Actor caller, Duration timeout);
+  // Fails if the caller's job has read lost bytes.
+  Status CheckInputsOf(Actor caller);
   // Mapped pages name no process, so they count for all that may have the mapping.
   void OnOpenedMappable(uint64_t handle, Actor opener, InodeId file);
   void OnPageWritten(InodeId file);

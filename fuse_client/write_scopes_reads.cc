@@ -80,6 +80,18 @@ Status WriteScopes::BeforeSnapshot(Actor caller, Duration timeout) {
   return OkStatus();
 }
 
+Status WriteScopes::CheckInputsOf(Actor caller) {
+  if (!has_scopes_) return OkStatus();
+  for (const uint64_t handle : FindScopesOf(caller)) {
+    const absl::MutexLock lock(&mu_);
+    const auto scope = scopes_.find(handle);
+    if (scope != scopes_.end() && scope->second.has_read_lost_bytes)
+      return {ErrorCode::kIoError,
+              "nothing was stored, because this job has read an incomplete file"};
+  }
+  return OkStatus();
+}
+
 void WriteScopes::OnLossUsed(uint64_t handle, const Result<LostFiles>& lost, bool was_read) {
   if (lost ? lost->count == 0 : lost.error().code() == ErrorCode::kCancelled) return;
   const absl::MutexLock lock(&mu_);

@@ -218,6 +218,19 @@ def a_file_that_has_left_the_export_of_its_writer_is_still_marked():
             run("umount", "-l", guest)
 
 
+def neither_put_nor_a_private_directory_hides_an_incomplete_file():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, f"cairn queue create q; mkdir -m 700 own; cd own; {WRITE}", point)
+        cut_power()
+        assert "lost" in refusal_of(c, ADA, "cairn sync own", point)
+        for put in ("put sum", "queue put q --name sum"):
+            job = f"cairn lock run lock -- sh -c 'md5sum <own/out | cairn {put}'"
+            assert "incomplete" in refusal_of(c, ADA, job)
+            assert not list(c.mount.rglob("sum"))
+        refusal = refusal_of(c, BEN, "cairn txn --rename own public")
+        assert "incomplete" in refusal and "such as" not in refusal, refusal
+
+
 if __name__ == "__main__":
     main(a_retry_on_another_host_fails_only_if_it_skips_what_was_lost,
          an_incomplete_file_is_not_published_until_it_is_rewritten_or_accepted,
@@ -227,4 +240,5 @@ if __name__ == "__main__":
          a_job_that_reads_lost_bytes_fails_and_keeps_the_older_ones,
          a_file_that_another_host_has_frozen_is_still_marked,
          a_moved_file_is_synced_although_another_host_wrote_it,
-         a_file_that_has_left_the_export_of_its_writer_is_still_marked)
+         a_file_that_has_left_the_export_of_its_writer_is_still_marked,
+         neither_put_nor_a_private_directory_hides_an_incomplete_file)
