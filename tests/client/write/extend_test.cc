@@ -184,8 +184,7 @@ TEST_F(RuleL5, AFrameThatFailedIsCutWhenTheFileIsClosed) {
   ASSERT_TRUE(Write(file, 0, "data").ok());
   ExpectCode(mount_->Fsync(file), ErrorCode::kNoSpace);
   Close(std::move(file));
-  ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_CLOSE, 1));
-  EXPECT_THAT(Extended(), IsEmpty());
+  EXPECT_TRUE(Within(std::chrono::seconds(20), [&] { return Extended().empty(); }));
   EXPECT_EQ(Generation(), generation + 1);
 }
 

@@ -155,7 +155,8 @@ def what_belongs_to_no_file_is_set_aside_and_nothing_else():
         c.wait_healthy(60)
         gone.unlink()
         c.empty_trash()
-        wait_until(lambda: int(c.status()["inodes"]) == 2, 60, "the file's chunks to go")
+        wait_until(lambda: int(c.status()["inodes"]) == 2, 60, "the file's inode to go")
+        wait_until(lambda: fsck(c)[1]["chunks_seen"] == "1", 60, "the trash's layer to go")
         code, report = fsck(c)
         assert code == 0 and not report["findings"], report
         c.stop("chunk", 1)
