@@ -10,32 +10,15 @@
 #include <charconv>
 #include <filesystem>
 #include <map>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
+#include "cli/coordination/process_table.h"
 #include "common/proc_file.h"
 
 namespace cairn {
 namespace {
-
-std::multimap<pid_t, pid_t> ReadChildrenByParent() {
-  std::multimap<pid_t, pid_t> children;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
-       entry.increment(error)) {
-    pid_t process = 0;
-    if (!absl::SimpleAtoi(entry->path().filename().string(), &process)) continue;
-    const std::string stat = ReadProcFile((entry->path() / "stat").string());
-    std::istringstream fields(stat.substr(stat.rfind(')') + 1));
-    char state = 0;
-    pid_t parent = 0;
-    if (fields >> state >> parent) children.emplace(parent, process);
-  }
-  return children;
-}
 
 std::vector<pid_t> ListOwnDescendants() {
   std::vector<pid_t> descendants;
@@ -59,7 +42,7 @@ void KillDescendantsOnce() {
 
 // `field` is one of the signal masks in proc_pid_status(5).
 bool MaskHasSignal(pid_t process, std::string_view field, int number) {
-  const std::string status = ReadProcFile(fmt::format("/proc/{}/status", process));
+  const std::string status = ReadProcFile(ProcPathOf(process) + "/status");
   const std::string label = fmt::format("\n{}:\t", field);
   const size_t line = status.find(label);
   if (line == std::string::npos) return false;
@@ -70,14 +53,14 @@ bool MaskHasSignal(pid_t process, std::string_view field, int number) {
 
 std::string ReadDescriptorTarget(pid_t process, int descriptor) {
   std::error_code error;
-  const auto target =
-      std::filesystem::read_symlink(fmt::format("/proc/{}/fd/{}", process, descriptor), error);
+  const auto target = std::filesystem::read_symlink(
+      fmt::format("{}/fd/{}", ProcPathOf(process), descriptor), error);
   return error == std::errc::permission_denied ? "/dev/unknown" : target.string();
 }
 
 bool IsShell(pid_t process) {
   std::error_code error;
-  const auto program = std::filesystem::read_symlink(fmt::format("/proc/{}/exe", process), error);
+  const auto program = std::filesystem::read_symlink(ProcPathOf(process) + "/exe", error);
   return std::set<std::string>{"bash", "busybox", "dash", "ksh93", "zsh"}.contains(
       program.filename());
 }
@@ -89,7 +72,7 @@ std::string FindInput(pid_t process) {
   for (int saved = 10; saved < 20; ++saved) {
     std::string target = ReadDescriptorTarget(process, saved);
     struct stat link{};  // Its mode tells which end of the pipe this is.
-    ::lstat(fmt::format("/proc/{}/fd/{}", process, saved).c_str(), &link);
+    ::lstat(fmt::format("{}/fd/{}", ProcPathOf(process), saved).c_str(), &link);
     if (target.starts_with("pipe:") && (link.st_mode & S_IRUSR) != 0) return target;
   }
   return ReadDescriptorTarget(process, STDIN_FILENO);  // The redirection may just have ended.
@@ -98,7 +81,7 @@ std::string FindInput(pid_t process) {
 // During a redirection, a shell keeps its standard output under another number.
 bool HasAnyOpen(pid_t process, const std::set<std::string>& targets) {
   std::error_code error;
-  for (std::filesystem::directory_iterator entry(fmt::format("/proc/{}/fd", process), error), end;
+  for (std::filesystem::directory_iterator entry(ProcPathOf(process) + "/fd", error), end;
        !error && entry != end; entry.increment(error)) {
     std::error_code closed;
     if (targets.contains(std::filesystem::read_symlink(*entry, closed).string())) return true;
@@ -124,7 +107,7 @@ std::set<std::string> FindPipesInto(int pipe) {
 
 bool IsFamilyStopped() {
   const auto is_stopped = [](pid_t process) {
-    const std::string stat = ReadProcFile(fmt::format("/proc/{}/stat", process));
+    const std::string stat = ReadProcFile(ProcPathOf(process) + "/stat");
     const std::string state = stat.substr(stat.rfind(')') + 1, 2);
     return state == " T" || state == " Z";
   };

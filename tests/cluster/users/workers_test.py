@@ -282,6 +282,14 @@ def a_job_is_kept_if_it_was_truncated_or_its_log_was_refused():
             assert (c.mount / "q/job").exists(), command
 
 
+def a_timeout_kills_the_job_although_proc_is_of_an_outer_namespace():
+    with shared_host() as c:
+        script_as(c, 0, "cairn queue create q --timeout 1s; cairn queue put q x")
+        worker = "unshare -pf cairn queue work q --once -- sh -c 'sleep 20; echo survived >&2'"
+        errors = refusal_of(c, 0, worker)
+        assert "was killed" in errors and "survived" not in errors, errors
+
+
 if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
@@ -301,4 +309,5 @@ if __name__ == "__main__":
          a_result_block_commits_at_its_own_end,
          jobs_that_are_synced_before_their_close_keep_their_order,
          a_job_that_is_opened_for_rewriting_waits_for_its_close,
-         a_job_is_kept_if_it_was_truncated_or_its_log_was_refused)
+         a_job_is_kept_if_it_was_truncated_or_its_log_was_refused,
+         a_timeout_kills_the_job_although_proc_is_of_an_outer_namespace)
