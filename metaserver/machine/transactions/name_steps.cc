@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "metaserver/machine/frozen/frozen_trees.h"
 #include "metaserver/machine/locks/locked_file.h"
 #include "metaserver/machine/queues/jobs.h"
@@ -36,21 +37,31 @@ Status CheckIsRegular(const v1::InodeRecord& inode) {
 
 // A file that only its owner could read must not become readable by being replaced. One whose group
 // the caller cannot lend gives its new group no more than it gave to everybody.
-void TakeOverRights(const v1::Attributes& replaced, const v1::Caller& caller,
+void TakeOverRights(const v1::Attributes& replaced, TransactionRun& run,
                     v1::Attributes& attributes) {
+  const v1::Caller& caller = run.caller();
   if (IsRoot(caller)) attributes.set_uid(replaced.uid());
   uint32_t bits = replaced.mode() & 0777;
   if (IsRoot(caller) || InGroup(caller, replaced.gid())) attributes.set_gid(replaced.gid());
-  if (attributes.gid() != replaced.gid()) bits &= ~070u | ((bits & 07) << 3);
-  attributes.set_mode(S_IFREG | bits);
   attributes.set_access_acl(replaced.access_acl());
+  if (attributes.gid() != replaced.gid()) {
+    Acl acl = ParseAcl(replaced.access_acl()).value_or(Acl());
+    const auto group = std::ranges::find(acl, AclEntry::kOwningGroup, &AclEntry::tag);
+    if (group != acl.end() && run.txn().state().cluster_version() >= kSharedHostsClusterVersion) {
+      group->rights &= bits & 07;  // The mode has the mask, which named users still need.
+      attributes.set_access_acl(AclBytes(acl));
+    } else {
+      bits &= ~070u | ((bits & 07) << 3);
+    }
+  }
+  attributes.set_mode(S_IFREG | bits);
   FitAclToMode(attributes);
 }
 
-void SetRightsOfPut(const TransactionRun& run, const v1::Step& step,
+void SetRightsOfPut(TransactionRun& run, const v1::Step& step,
                     const std::optional<v1::InodeRecord>& replaced, v1::Attributes& attributes) {
   if (replaced && IsRegularFile(*replaced)) {
-    TakeOverRights(replaced->attributes(), run.caller(), attributes);
+    TakeOverRights(replaced->attributes(), run, attributes);
   }
   if (!step.has_mode()) return;
   attributes.set_mode(S_IFREG | (step.mode() & 0777));

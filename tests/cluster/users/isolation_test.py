@@ -140,6 +140,14 @@ def a_mapping_that_was_read_first_is_stopped_by_the_quota_too():
         assert filled.returncode == -signal.SIGBUS
 
 
+def a_put_keeps_the_rights_of_named_users():
+    with shared_host() as c:
+        for lines in (1, 9000):
+            script_as(c, ADA, f"rm -f f; echo >f; setfacl -m u:{ADA}:rw,g::rw,o::- f")
+            script_as(c, BEN, f"seq {lines} | cairn put f; getfacl f | grep -x group::---")
+            script_as(c, ADA, f"grep -x {lines} f; echo >>f")
+
+
 if __name__ == "__main__":
     main(an_export_gets_neither_earlier_trash_nor_the_administrators_snapshots,
          a_freeze_binds_no_file_of_a_colleague_and_is_listed,
@@ -148,4 +156,5 @@ if __name__ == "__main__":
          a_worker_leaves_the_jobs_that_it_may_not_remove,
          waiting_commands_of_one_user_do_not_delay_another,
          no_command_prints_the_escape_sequences_of_a_name,
-         a_mapping_that_was_read_first_is_stopped_by_the_quota_too)
+         a_mapping_that_was_read_first_is_stopped_by_the_quota_too,
+         a_put_keeps_the_rights_of_named_users)
