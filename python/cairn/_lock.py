@@ -6,6 +6,7 @@ import fcntl
 import os
 import struct
 import threading
+import time
 
 from ._durable import UNKNOWN_HISTORY, WriteScope, identify, is_success
 from ._errors import LockLost, Unavailable
@@ -13,6 +14,16 @@ from ._mount import LOCK_TOKEN_REQUEST, Path, explain
 
 _HISTORY_ATTRIBUTE = "user.cairn.history"
 _MOST_TOKEN_REQUESTS = 30  # Each waits two seconds for a leader.
+_LONGEST_HOLD_SECONDS = 600  # As long as the mount keeps an unsynced holder's lock.
+_forks = 0
+
+
+def _count_fork() -> None:
+    global _forks
+    _forks += 1
+
+
+os.register_at_fork(before=_count_fork)
 
 
 class _LockFile:
@@ -20,7 +31,8 @@ class _LockFile:
 
     def __init__(self, path: str) -> None:
         self.path, self.token = path, 0
-        self._is_unsynced = False  # The mount then decides when the lock passes on.
+        self._unsynced: WriteScope | None = None  # The mount then decides when the lock passes on.
+        self._forks_at_open = _forks
         # With fs.protected_regular, O_CREAT fails for another user's file in a sticky directory.
         try:
             self.descriptor = os.open(path, os.O_RDONLY)
@@ -56,7 +68,7 @@ class _LockFile:
         try:
             scope.sync()
         except Unavailable:
-            self._is_unsynced = True
+            self._unsynced = scope
             raise
         finally:
             with contextlib.suppress(OSError):
@@ -81,11 +93,26 @@ class _LockFile:
 
     def close(self, unlock: bool = True) -> None:
         """A child may share the descriptor, and the close of a lost lock's file may fail."""
-        if unlock and not self._is_unsynced:
+        if unlock and self._unsynced and _forks != self._forks_at_open:
+            threading.Thread(target=self._close_synced, args=[self._unsynced], daemon=True).start()
+            return
+        if unlock and not self._unsynced:
             with contextlib.suppress(OSError):
                 fcntl.flock(self.descriptor, fcntl.LOCK_UN)
         with contextlib.suppress(OSError):
             os.close(self.descriptor)
+
+    def _close_synced(self, scope: WriteScope) -> None:
+        """While a forked child has the descriptor, the mount would not see the close."""
+        deadline = time.monotonic() + _LONGEST_HOLD_SECONDS
+        with contextlib.suppress(OSError):
+            while time.monotonic() < deadline:
+                with contextlib.suppress(Unavailable):
+                    scope.sync()
+                    break
+                time.sleep(1)
+        self._unsynced = None
+        self.close()
 
     def _request_token(self) -> int:
         try:

@@ -144,9 +144,9 @@ class Transaction:
         for source in {path for step in steps if self._syncs for path in _sources_of(step)}:
             sync_at_or_below(os.path.join(self._directory.path, os.fsdecode(source)))
         with contextlib.ExitStack() as staged:
-            for step in steps:
+            for number, step in enumerate(steps):
                 if step["kind"] == STEP_KINDS["PUT"] and len(step["data"]) > MOST_STEP_BYTES:
-                    self._stage(step, staged)
+                    self._stage(step, steps[:number], staged)
             changes = bool(kinds - {STEP_KINDS["GET"]})
             response = self._directory.call(FILES_TRANSACT, request, changes)
             if not response.get("has_succeeded"):
@@ -157,17 +157,19 @@ class Transaction:
         self.revision = response.get("revision", 0)
         return list(response.get("results", []))
 
-    def _stage(self, step: Message, staged: contextlib.ExitStack) -> None:
+    def _stage(self, step: Message, earlier: list[Message], staged: contextlib.ExitStack) -> None:
         """The bytes are on disk under a hidden name before the step gives them their own."""
         path, top = os.fsdecode(step["path"]), self._directory.fileno()
         if os.path.isabs(path) or ".." in path.split("/"):
             raise OSError(errno.EINVAL, "path is outside the directory of the transaction", path)
-        # An earlier step may be the one that makes the directory.
-        folder = pathlib.PurePath(os.path.dirname(path))
-        while folder.parts and not os.access(folder, os.F_OK, dir_fd=top):
-            folder = folder.parent
-        source = folder / f".cairn-put-{os.urandom(8).hex()}"
-        is_new = step["is_sequential"] or not os.access(path, os.F_OK, dir_fd=top)
+        parent = pathlib.PurePath(os.path.dirname(path))
+        for folder in (parent, *parent.parents):
+            present = _path_before(folder, earlier)
+            if present and os.access(present, os.F_OK, dir_fd=top):
+                break
+        source = (present or folder) / f".cairn-put-{os.urandom(8).hex()}"
+        is_new = step["is_sequential"] or folder != parent or not os.access(
+            source.parent / os.path.basename(path), os.F_OK, dir_fd=top)
         mode = 0o666 if is_new and step["mode"] is None else 0o600
         descriptor = os.open(source, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode, dir_fd=top)
         staged.callback(_discard, source, top)
@@ -175,7 +177,22 @@ class Transaction:
             file.write(step.pop("data"))
             file.flush()
             os.fsync(descriptor)
-        step["source"] = os.fsencode(source)
+        step["source"] = os.fsencode(folder / source.name)
+
+
+def _path_before(folder: pathlib.PurePath, steps: list[Message]) -> pathlib.PurePath | None:
+    """Returns where a directory is before the steps run, or None if one of them makes it."""
+    for step in reversed(steps):
+        target, source = os.fsdecode(step["path"]), os.fsdecode(step.get("source", b""))
+        is_exchange = step["kind"] == STEP_KINDS["EXCHANGE"]
+        if folder.is_relative_to(target):
+            if step["kind"] == STEP_KINDS["MKDIR"]:
+                return None
+            if is_exchange or step["kind"] == STEP_KINDS["RENAME"]:
+                folder = source / folder.relative_to(target)
+        elif is_exchange and folder.is_relative_to(source):
+            folder = target / folder.relative_to(source)
+    return folder
 
 
 def _discard(path: Path, directory: int) -> None:

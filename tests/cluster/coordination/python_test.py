@@ -312,6 +312,17 @@ def the_swap_over_grpc_of_the_manual_works():
     assert (here / "counter").read_text() == "42"
 
 
+def a_large_put_may_follow_the_replacement_of_its_directory():
+    here, _ = places("rotation")
+    (here / "d").mkdir()
+    cairn.transaction(here).rename("d", "old").mkdir("d").put("d/f", "x" * 9000).commit()
+    assert (here / "d/f").read_text() == "x" * 9000 and not os.listdir(here / "old")
+    os.chown(here / "old", -1, 1234)
+    (here / "old").chmod(0o2755)
+    cairn.transaction(here).exchange("d", "old").put("d/g", "x" * 9000).commit()
+    assert (here / "d/g").stat().st_gid == 1234
+
+
 if __name__ == "__main__":
     with contextlib.closing(CLEANUP):
         main(a_swap_wins_once_with_small_and_large_contents,
@@ -331,4 +342,5 @@ if __name__ == "__main__":
              the_farm_has_a_result_or_a_dead_letter_for_each_job,
              the_service_has_a_new_leader_when_the_first_dies,
              the_swap_over_grpc_of_the_manual_works,
-             an_evicted_holder_changes_nothing_more)
+             an_evicted_holder_changes_nothing_more,
+             a_large_put_may_follow_the_replacement_of_its_directory)
