@@ -20,7 +20,7 @@ cairn_library(cairn_client
           write/stored_bytes.cc write/write_budget.cc write/write_buffer.cc write/write_intent.cc metadata/delegation.cc
           write/range_lease.cc write/file_writer_flush.cc write/file_writer_state.cc
           chunks/kept_writes.cc metadata/known_names.cc metadata/loss_log.cc unsynced_files.cc write_back.cc
-          incomplete_files.cc interrupted_jobs.cc moved_files.cc power_loss_check.cc
+          held_jobs.cc incomplete_files.cc interrupted_jobs.cc moved_files.cc power_loss_check.cc
           selective_sync.cc server_observer.cc
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc cache_limits.cc
           chunks/hedged_read.cc chunks/read_balancer.cc chunks/chunk_client_write.cc

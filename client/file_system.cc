@@ -520,7 +520,8 @@ class Mount final : public MountedFileSystem {
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   IncompleteFiles incomplete_{parts_, *this};
   PowerLossCheck power_{parts_, map_, unsynced_, write_back_, incomplete_};
-  SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_, power_};
+  HeldJobs held_{parts_, file_operations_, write_back_};
+  SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_, power_, held_};
   InterruptedJobs interrupted_{parts_, write_back_, incomplete_};
   CachedHoleCheck cached_holes_{parts_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
@@ -820,12 +821,14 @@ void Mount::RenewTokensOfOpenFiles() {
 // A file that another mount has removed takes room as long as it is open here.
 void Mount::CloseUnusedFiles() {
   incomplete_.StoreMarksSoon();
+  held_.ReleaseSynced();
   local_.DropStale();
   files_.CloseIdleWithoutLease();
   pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
 }
 
 void Mount::EndSession() {
+  if (held_.ReleaseSynced()) (void)ReportCloses(Deadline::After(kCloseSessionTimeout)).ok();
   unleased_pool_.Stop();
   reopener_.Stop();
   const Status dropped(ErrorCode::kIoError,

@@ -54,11 +54,8 @@ bool InterruptedJobs::HoldsJob(InodeId file, Duration waited) {
   return jobs_.contains(file) && HasUncheckedFiles(file);
 }
 
-// A lost file gets its pending mark before it stops being unsynced.
 bool InterruptedJobs::HasUncheckedFiles(InodeId subject) {
-  std::vector<InodeId> unchecked = write_back_.ListUnsynced();
-  for (const LossLog::PendingMark& mark : mount_.session.losses().ListPendingMarks())
-    unchecked.push_back(mark.file);
+  std::vector<InodeId> unchecked = write_back_.ListUnchecked();
   const Job& job = jobs_.at(subject);
   std::erase_if(unchecked, [&job](InodeId file) { return !job.files.contains(file); });
   write_back_.SyncSoon(unchecked);

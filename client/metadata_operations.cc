@@ -518,15 +518,24 @@ Result<bool> MetadataOperations::FlushBeforeMoving(const Identity& who,
   if (same.value_or(false)) return false;
   const Result<v1::EntryResponse> source = FindEntry(who, parent, request.name());
   if (!source) return true;
+  // A file that cannot be committed must not hold up this move, and so all others of the mount.
+  const Deadline deadline = Deadline::After(kFlushBeforeMoveTime);
   if (!S_ISDIR(source->attributes().mode()) && (request.flags() & RENAME_EXCHANGE) == 0) {
-    RETURN_IF_ERROR(FlushIfQuotas(InodeId(source->attributes().inode())));
+    if (const FileStatePtr file = mount_.files.Find(InodeId(source->attributes().inode())))
+      (void)file->writer().AwaitCommittedUntil(file->writer().StartFlush(), deadline).ok();
     return true;
   }
-  // Any file may lie below a directory. One that cannot be committed must not hold the move up.
+  // Any file may lie below a directory.
   std::vector<std::pair<std::shared_ptr<FileWriter>, uint64_t>> flushes;
   for (const auto& file : mount_.files.Dirty()) flushes.emplace_back(file, file->StartFlush());
-  const Deadline deadline = Deadline::After(kFlushBeforeMoveTime);
-  for (const auto& [file, write] : flushes) (void)file->AwaitCommittedUntil(write, deadline).ok();
+  const Deadline if_elsewhere = Deadline::After(kCommitBeforeArrivalTime);
+  for (const auto& [file, write] : flushes) {
+    const auto ancestry = mount_.session.names().Ancestry(file->id());
+    const bool seems_elsewhere =
+        (request.flags() & RENAME_EXCHANGE) == 0 && ancestry.back() == kRootInode &&
+        std::ranges::count(ancestry, InodeId(source->attributes().inode())) == 0;
+    (void)file->AwaitCommittedUntil(write, seems_elsewhere ? if_elsewhere : deadline).ok();
+  }
   return true;
 }
 

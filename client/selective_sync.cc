@@ -172,12 +172,6 @@ Result<LostFiles> SelectiveSync::CheckReadBack(FileWriter& writer, std::optional
   return losses.ListOf({{writer.id()}, last_earlier_loss});
 }
 
-Status SelectiveSync::SyncOne(InodeId file) {
-  const WrittenFiles files{{file}, mount_.session.losses().newest()};
-  ASSIGN_OR_RETURN(const LostFiles lost, SyncWritten(files, mount_.options.timeout));
-  return lost.error;
-}
-
 // Their writers sync older files by themselves. A file that is gone or closed to this mount is
 // skipped.
 Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file) {
@@ -218,7 +212,11 @@ Status SelectiveSync::SyncBeforeNaming(InodeId directory, std::string_view name,
   const bool has_chunks =
       S_ISREG(source.st_mode) && std::cmp_greater(source.st_size, kMaxInlineBytes);
   if (!has_chunks) return OkStatus();
-  return write_back_.IsSettled(file) ? SyncWritesOfOtherMounts(file) : SyncOne(file);
+  if (write_back_.IsSettled(file)) return SyncWritesOfOtherMounts(file);
+  const WrittenFiles files{{file}, mount_.session.losses().newest()};
+  if (held_.HoldIfSlow(source)) return OkStatus();
+  ASSIGN_OR_RETURN(const LostFiles lost, SyncWritten(files, mount_.options.timeout));
+  return lost.error;
 }
 
 // A file that both mounts keep writing is left to its usual schedule.

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "client/held_jobs.h"
 #include "client/incomplete_files.h"
 #include "client/power_loss_check.h"
 #include "client/write_back.h"
@@ -16,14 +17,15 @@ class SelectiveSync {
  public:
   SelectiveSync(const MountParts& mount, MountedFileSystem& files, UnsyncedFiles& unsynced,
                 WriteBack& write_back, IncompleteFiles& incomplete, const ClusterMapCache& map,
-                PowerLossCheck& power)
+                PowerLossCheck& power, HeldJobs& held)
       : mount_(mount),
         files_(files),
         unsynced_(unsynced),
         write_back_(write_back),
         incomplete_(incomplete),
         map_(map),
-        power_(power) {}
+        power_(power),
+        held_(held) {}
 
   Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout);
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId top, Duration timeout);
@@ -50,7 +52,6 @@ class SelectiveSync {
   // `moved` is as MovedFileSearch returns it.
   bool MayBeBelow(InodeId file, InodeId top, const std::vector<InodeId>& moved) const;
   bool HasEpochChanged(const FileWriter& writer, ByteRange bytes) const;
-  Status SyncOne(InodeId file);
   Status SyncWritesOfOtherMounts(InodeId file);
   bool IsKnownBelow(InodeId file, InodeId top) const;
 
@@ -61,6 +62,7 @@ class SelectiveSync {
   IncompleteFiles& incomplete_;
   const ClusterMapCache& map_;
   PowerLossCheck& power_;
+  HeldJobs& held_;
 };
 
 }  // namespace cairn::client

@@ -126,6 +126,14 @@ std::vector<InodeId> WriteBack::ListUnsynced(std::optional<uint32_t> except_user
   return inodes;
 }
 
+// A lost file gets its pending mark before it stops being unsynced.
+std::vector<InodeId> WriteBack::ListUnchecked() const {
+  std::vector<InodeId> unchecked = ListUnsynced();
+  for (const LossLog::PendingMark& mark : mount_.session.losses().ListPendingMarks())
+    unchecked.push_back(mark.file);
+  return unchecked;
+}
+
 // A file passes through these states in this order.
 bool WriteBack::IsSettled(InodeId inode) const {
   const FileStatePtr file = mount_.files.Find(inode);

@@ -34,6 +34,8 @@ class WriteBack {
   Status SyncClosed(const std::vector<File>& files, Duration timeout);
   // A file may be listed twice.
   std::vector<InodeId> ListUnsynced(std::optional<uint32_t> except_user = std::nullopt) const;
+  // The unsynced files, and the lost ones whose mark is not stored yet.
+  std::vector<InodeId> ListUnchecked() const;
   // These two are as in MountedFileSystem.
   bool IsSettled(InodeId inode) const;
   Deadline AwaitBacklog(Duration timeout, const FileFilter& filter = EveryFile);

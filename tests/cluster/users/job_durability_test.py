@@ -1,9 +1,12 @@
 """A job waits for its own writes and hears of its own losses, and of no others (decision 0060)."""
 
 import contextlib
+import multiprocessing
 
-from harness import main
+from coordination.python_test import raised
+from harness import main, wait_until
 from mounts.accepted_writes_test import extra_mount
+from python_module import cairn
 from recovery.power_cut_test import booted_machine
 from users.shared_host import (ADA, BEN, install_for_all, refusal_of, script_as, shared_host,
                                started_as)
@@ -121,7 +124,41 @@ def unreachable_files_hold_up_only_what_depends_on_them():
         c.start("chunk", 3)
 
 
+def moves_do_not_wait_for_unreachable_files():
+    with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "rw") as (point, _):
+        script_as(c, ADA, "cairn queue create q; mkdir results limited; mkdir -m 777 empty")
+        c.cairn("quota", "set", c.mount / "limited", "--bytes", "1G")
+        script_as(c, ADA, "seq 9000 | tee limited/copy >stored; chmod 444 stored", point)
+        expected = (c.mount / "stored").read_text()
+        c.pause("chunk", 1)
+        script_as(c, ADA, """seq 9000 >buffered; timeout -s KILL 8 mv empty limited
+            timeout -s KILL 20 mv stored buffered q""", point)
+        assert (c.mount / "q/stored").stat().st_size == len(expected)
+        queue = cairn.Queue(c.mount / "q")
+        assert queue.take(3) is None and queue.status().writing == 2
+        c.resume("chunk", 1)
+        wait_until(lambda: queue.status().ready == 2, 60, "the synced jobs to become ready")
+        script_as(c, ADA, "cairn queue work q --until-empty --results results -- cat")
+        assert [path.read_text() for path in (c.mount / "results").iterdir()] == [expected] * 2
+
+
+def idle_children_do_not_keep_a_lock_whose_sync_has_timed_out():
+    with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _), \
+            contextlib.ExitStack() as stack:
+        def work():
+            with cairn.Lock(point / "lock"):
+                stack.enter_context(multiprocessing.get_context("fork").Pool(1))
+                (point / "out").write_bytes(b"x" * 50_000)
+                c.pause("chunk", 1)
+
+        raised(cairn.Unavailable, work)
+        c.resume("chunk", 1)
+        script_as(c, BEN, "timeout 40 cairn lock run lock -- test -s out")
+
+
 if __name__ == "__main__":
     main(after_a_power_cut_exactly_the_jobs_with_losses_fail,
          a_loss_counts_however_the_file_has_become_output,
-         unreachable_files_hold_up_only_what_depends_on_them)
+         unreachable_files_hold_up_only_what_depends_on_them,
+         moves_do_not_wait_for_unreachable_files,
+         idle_children_do_not_keep_a_lock_whose_sync_has_timed_out)
