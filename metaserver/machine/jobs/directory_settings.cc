@@ -27,7 +27,7 @@ Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, const v1::Tr
                                               bool with_copyable) {
   std::set<InodeId> found;
   for (const uint64_t mounted : order.mounted_directories()) found.emplace(mounted);
-  std::vector<std::string_view> prefixes{schema::kSchedulePrefix, schema::kSnapshotPrefix};
+  std::vector<std::string_view> prefixes{schema::kSchedulePrefix};
   if (with_copyable) prefixes.insert(prefixes.end(), {schema::kQueuePrefix, schema::kFreezePrefix});
   for (const std::string_view prefix : prefixes) {
     ASSIGN_OR_RETURN(const auto directories, LoadKeys(view, prefix, schema::KeyInode));
@@ -37,6 +37,10 @@ Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, const v1::Tr
     const QuotaId quota{schema::KeyNumber(key.substr(1))};
     if (with_copyable && quota.kind() == QuotaId::Kind::kDirectory) found.emplace(quota.id());
   }));
+  const auto add_snapshot = [&](std::string_view key, const v1::SnapshotRow& snapshot) {
+    if (IsShown(snapshot)) found.insert(schema::KeyInode(key));
+  };
+  RETURN_IF_ERROR(VisitRows<v1::SnapshotRow>(view, schema::kSnapshotPrefix, add_snapshot));
   const auto add_export = [&](std::string_view, const v1::Export& rule) {
     found.emplace(rule.inode());
   };

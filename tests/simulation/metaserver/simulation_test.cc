@@ -61,6 +61,14 @@ TEST(MixedSimulation, AllFeaturesTogetherSurviveAllFaults) {
   for (const auto& [what, count] : counts) EXPECT_GT(count, 0u) << what;
 }
 
+TEST(SimulationSeed, LeavesNoChunkOfADeadMountInAHole) {
+  EXPECT_EQ(Simulate(249, kMixed).violation, "");
+}
+
+TEST(SimulationSeed, RollsBackADirectoryWhoseSnapshotIsBeingRemoved) {
+  for (const uint64_t seed : {610u, 3092u}) EXPECT_EQ(Simulate(seed, kMixed).violation, "");
+}
+
 std::string DescribeHistories() {
   std::string text = "histories";
   for (const uint64_t seed : {14u, 15u, 16u})
