@@ -122,8 +122,12 @@ Status TransactionCaller::SyncSourcesOf(const v1::TransactRequest& request) cons
     const std::filesystem::path target = directory_ / step.path();
     if (!step.source().empty()) paths.insert(directory_ / step.source());
     if (step.kind() == v1::Step::EXCHANGE) paths.insert(target);
-    if (step.kind() == v1::Step::SYMLINK)
-      paths.insert((target.parent_path() / step.data()).lexically_normal());
+    if (step.kind() == v1::Step::SYMLINK) {
+      // An earlier step may make the link's directory, and `..` may follow another link.
+      const std::filesystem::path named = target.parent_path() / step.data();
+      std::error_code error;
+      paths.insert(std::filesystem::exists(named, error) ? named : named.lexically_normal());
+    }
   }
   for (const std::filesystem::path& path : paths) RETURN_IF_ERROR(SyncAtOrBelow(path.string()));
   return OkStatus();

@@ -92,8 +92,8 @@ def durable(directory: Path, *, sync_mount: bool = False) -> Iterator[None]:
         scope = WriteScope(opened.ioctl_fileno(), opened.path, sync_mount, identify(opened.path))
         try:
             yield
-        except SystemExit as ending:
-            if is_success(ending) and os.getpid() == process:
+        except (SystemExit, GeneratorExit) as ending:
+            if (is_success(ending) or isinstance(ending, GeneratorExit)) and os.getpid() == process:
                 scope.sync()
             raise
         if os.getpid() == process:

@@ -138,6 +138,10 @@ class Lock:
         self._sync_mount = sync_mount
         self._held: dict[tuple[int, int], tuple[_LockFile, WriteScope]] = {}  # By process, thread.
 
+    def __getstate__(self) -> dict[str, object]:
+        """A pickled copy holds nothing, because descriptor numbers mean nothing elsewhere."""
+        return {**vars(self), "_held": {}}
+
     def __enter__(self) -> "Lock":
         holder = os.getpid(), threading.get_native_id()
         if holder in self._held:

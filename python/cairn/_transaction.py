@@ -37,9 +37,11 @@ def whole_seconds(time: Seconds | None, what: str) -> int | None:
     return None if time is None else checked(math.ceil(seconds_of(time)), 1, what)
 
 
-def _sources_of(step: Message) -> list[bytes]:
+def _sources_of(step: Message, top: int) -> list[bytes]:
     if step["kind"] == STEP_KINDS["SYMLINK"]:
-        return [os.path.normpath(os.path.join(os.path.dirname(step["path"]), step["data"]))]
+        # An earlier step may make the link's directory, and ".." may follow another link.
+        named = os.path.join(os.path.dirname(step["path"]), step["data"])
+        return [named if os.access(named, os.F_OK, dir_fd=top) else os.path.normpath(named)]
     if step["kind"] == STEP_KINDS["EXCHANGE"]:
         return [step["source"], step["path"]]
     return [step["source"]] if "source" in step else []
@@ -141,7 +143,8 @@ class Transaction:
         if kinds & {STEP_KINDS["PUT"], STEP_KINDS["MKDIR"]}:
             request["umask"] = _umask()
         # A name that survives a power cut must not stand for bytes that did not.
-        for source in {path for step in steps if self._syncs for path in _sources_of(step)}:
+        for source in {path for step in steps if self._syncs
+                       for path in _sources_of(step, self._directory.fileno())}:
             sync_at_or_below(os.path.join(self._directory.path, os.fsdecode(source)))
         with contextlib.ExitStack() as staged:
             for number, step in enumerate(steps):

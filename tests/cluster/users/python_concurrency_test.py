@@ -4,6 +4,7 @@ import concurrent.futures
 import datetime
 import multiprocessing
 import os
+import pickle
 
 from coordination.python_test import raised
 from harness import main
@@ -50,6 +51,7 @@ def threads_share_a_queue_and_a_lock():
         assert total.read_text() == "4950"
         with lock:
             pool.submit(lock.check).result()
+            raised(cairn.LockLost, pickle.loads(pickle.dumps(lock)).check)
             (c.mount / "lock").unlink()
             raised(cairn.LockLost, lock.check)
 
