@@ -609,8 +609,11 @@ RecallHandler::Hooks Mount::RecallHooks() {
   RecallHandler::Hooks hooks;
   hooks.find_file = [this](InodeId inode) { return files_.Find(inode); };
   hooks.close_if_idle = [this](InodeId inode) {
-    if (unsynced_.Contains(inode))
-      pool_.RunAfter(kSyncAfterHandover, [this, inode] { selective_.SyncHandedOver(inode); });
+    if (unsynced_.Contains(inode)) {
+      // A file that was closed just now is not ready for the first attempt.
+      for (const Duration delay : {kSyncAfterHandover, 4 * kSyncAfterHandover})
+        pool_.RunAfter(delay, [this, inode] { selective_.SyncHandedOver(inode); });
+    }
     return files_.CloseIfIdle(inode);
   };
   hooks.send_answer = [this](v1::RecallAnswer answer) { events_.Answer(std::move(answer)); };
@@ -828,6 +831,7 @@ void Mount::CloseUnusedFiles() {
 }
 
 void Mount::EndSession() {
+  held_.Stop();
   if (held_.ReleaseSynced()) (void)ReportCloses(Deadline::After(kCloseSessionTimeout)).ok();
   unleased_pool_.Stop();
   reopener_.Stop();

@@ -12,6 +12,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cairn/v1/common.pb.h"
@@ -19,6 +20,7 @@
 #include "common/ids.h"
 #include "common/mount_location.h"
 #include "common/status.h"
+#include "namespace/limits.h"
 #include "rpc/address.h"
 #include "rpc/payload.h"
 #include "rpc/tls.h"
@@ -212,11 +214,18 @@ struct LostFiles {
 struct WrittenFiles {
   std::vector<InodeId> inodes;  // Sorted.
   uint64_t last_earlier_loss = 0;
-  bool includes_all = false;  // It stands for all files of the mount.
-  bool has_trees = false;     // Some inodes are directories, and stand for the files below them.
-  std::vector<InodeId>
-      moved{};  // Only renamed or linked here. Another mount may have written them.
+  bool includes_all = false;     // It stands for all files of the mount.
+  bool has_trees = false;        // Some inodes are directories, and stand for the files below them.
+  std::vector<InodeId> moved{};  // Only renamed or linked here.
+  std::vector<InodeId> moved_recent{};  // Those that another mount may not have synced.
 };
+
+// Writers sync older files by themselves. A move sets the change time, so ask before it.
+inline bool MayHaveUnsyncedChunks(const struct stat& file) {
+  constexpr int64_t kRecentSeconds = 180;
+  return S_ISREG(file.st_mode) && std::cmp_greater(file.st_size, kMaxInlineBytes) &&
+         file.st_ctim.tv_sec >= SystemClock().WallNow().seconds - kRecentSeconds;
+}
 
 // Who syncs a directory. The functions read /proc, and are called only when it matters.
 struct DirectorySyncer {

@@ -81,7 +81,7 @@ Status SelectiveSync::SyncAllFor(const Identity& who, InodeId top, Duration time
 Result<LostFiles> SelectiveSync::SyncWritten(const WrittenFiles& files, Duration timeout) {
   const LossLog& losses = mount_.session.losses();
   RETURN_IF_ERROR(SyncAndMark([&](InodeId file) { return losses.IsAmong(files, file); }, timeout));
-  for (const InodeId file : files.moved) RETURN_IF_ERROR(SyncWritesOfOtherMounts(file));
+  for (const InodeId file : files.moved_recent) RETURN_IF_ERROR(SyncWritesOfOtherMounts(file));
   RETURN_IF_ERROR(power_.AwaitAllMounts());
   LostFiles lost = losses.ListOf(files);
   for (const InodeId file : files.moved) {
@@ -104,7 +104,7 @@ Result<LostFiles> SelectiveSync::SyncAtOrBelow(const Identity& who, InodeId top,
   WrittenFiles moved{{}, losses.newest()};
   const std::vector<InodeId> unsynced = write_back_.ListUnsynced();
   moved.inodes = MovedFileSearch(files_, names, who).Run(top, unsynced, losses.ListFiles());
-  if (write_back_.IsSettled(top)) RETURN_IF_ERROR(SyncWritesOfOtherMounts(top));
+  if (!HasOwnWrites(top)) RETURN_IF_ERROR(SyncWritesOfOtherMounts(top));
   RETURN_IF_ERROR(
       SyncAndMark([&](InodeId file) { return MayBeBelow(file, top, moved.inodes); }, timeout));
   RETURN_IF_ERROR(power_.AwaitAllMounts());
@@ -172,24 +172,30 @@ Result<LostFiles> SelectiveSync::CheckReadBack(FileWriter& writer, std::optional
   return losses.ListOf({{writer.id()}, last_earlier_loss});
 }
 
-// Their writers sync older files by themselves. A file that is gone or closed to this mount is
-// skipped.
-Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file) {
-  constexpr int64_t kRecentSeconds = 180;
+bool SelectiveSync::HasOwnWrites(InodeId inode) const {
+  const FileStatePtr file = mount_.files.Find(inode);
+  if (file != nullptr) {
+    FileWriter& writer = file->writer();
+    if (writer.NeedsSync() || (writer.HasHandles() && writer.tokens().Cover(O_WRONLY))) return true;
+  }
+  return unsynced_.Contains(inode) || mount_.session.losses().MayHaveLost(inode);
+}
+
+// A file that is gone or closed to this mount is skipped.
+Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file, bool becomes_job) {
   const auto unless_refused = [](const Status& error) {
     return error.code() < ErrorCode::kIoError ? OkStatus() : error;
   };
   const Result<Entry> entry = files_.GetAttributes(file);
   if (!entry) return unless_refused(entry.error());
   const struct stat& found = entry->attributes;
-  const int64_t written = std::max<int64_t>(found.st_mtim.tv_sec, entry->birth_time.seconds);
-  if (!S_ISREG(found.st_mode) || std::cmp_less_equal(found.st_size, kMaxInlineBytes) ||
-      written < SystemClock().WallNow().seconds - kRecentSeconds)
-    return OkStatus();
+  if (!MayHaveUnsyncedChunks(found)) return OkStatus();
   auto opened = files_.Open({::geteuid(), ::getegid(), {}}, file, O_RDONLY);
   if (!opened) opened = files_.Open({found.st_uid, found.st_gid, {}}, file, O_RDONLY);
   if (!opened) return unless_refused(opened.error());
-  Status synced = files_.Fsync(opened->file);
+  const bool is_held = becomes_job && opened->file->session != kUnleased &&
+                       held_.HoldIfSlow(found, FileHandle::Of(opened->file).writer());
+  Status synced = is_held ? OkStatus() : files_.Fsync(opened->file);
   files_.Release(opened->file);
   return synced;
 }
@@ -212,7 +218,7 @@ Status SelectiveSync::SyncBeforeNaming(InodeId directory, std::string_view name,
   const bool has_chunks =
       S_ISREG(source.st_mode) && std::cmp_greater(source.st_size, kMaxInlineBytes);
   if (!has_chunks) return OkStatus();
-  if (write_back_.IsSettled(file)) return SyncWritesOfOtherMounts(file);
+  if (!HasOwnWrites(file)) return SyncWritesOfOtherMounts(file, /*becomes_job=*/true);
   const WrittenFiles files{{file}, mount_.session.losses().newest()};
   if (held_.HoldIfSlow(source)) return OkStatus();
   ASSIGN_OR_RETURN(const LostFiles lost, SyncWritten(files, mount_.options.timeout));

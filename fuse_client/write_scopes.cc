@@ -167,6 +167,9 @@ void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_u
     std::deque<InodeId>& list = is_tree ? scope.trees : scope.moved_files;
     if (is_tree || (is_settled_file && !scope.files.contains(inode))) list.push_back(inode);
     if (list.size() > kMaxMovedInodes) list.pop_front();
+    const bool is_own = scope.files.contains(inode) && scope.files.at(inode).has_new_bytes;
+    if (!is_own && MayHaveUnsyncedChunks(moved->attributes)) scope.moved_recent.push_back(inode);
+    if (scope.moved_recent.size() > kMaxMovedInodes) scope.moved_recent.pop_front();
   }
   lock.Release();
   if (!is_tree) OnWritten(mover, inode, /*changes_bytes=*/false);
@@ -222,6 +225,7 @@ void WriteScopes::OnReleased(uint64_t handle) {
 WrittenFiles WriteScopes::Scope::Collect() const {
   WrittenFiles written = start;
   written.inodes.assign(trees.begin(), trees.end());
+  written.moved_recent.assign(moved_recent.begin(), moved_recent.end());
   written.moved.assign(moved_files.begin(), moved_files.end());
   written.moved.insert(written.moved.end(), trees.begin(), trees.end());
   written.has_trees = !written.inodes.empty();

@@ -105,6 +105,7 @@ class WriteScopes {
     size_t prune_at = kMinFilesToPrune;
     std::deque<InodeId> trees{};        // The last that were moved.
     std::deque<InodeId> moved_files{};  // As in WrittenFiles.
+    std::deque<InodeId> moved_recent{};
     LostFiles of_read{};
     std::map<InodeId, std::string> incomplete_inputs{};  // With their paths.
     uint64_t last_good_write = UINT64_MAX;               // Later ones may depend on lost bytes.

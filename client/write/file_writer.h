@@ -112,6 +112,7 @@ class FileWriter final : public ReadableFile {
   Result<uint64_t> StoreForSync(SyncScope scope);
   // Brings the acknowledged chunks to disk. Those that fail stay unsynced for the next call.
   Status Sync() { return SyncWithin(context_.timeout); }
+  Status SyncWithin(Duration timeout);
   // Flushes many files side by side, and returns the first failure or loss.
   static Status FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files, Deadline deadline);
 
@@ -317,7 +318,6 @@ class FileWriter final : public ReadableFile {
   void TellWritten();
   void BeginIntentToTell();
 
-  Status SyncWithin(Duration timeout);
   // Promotes the inline data and waits for that.
   Status ForcePromotion();
 

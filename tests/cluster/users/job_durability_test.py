@@ -2,6 +2,7 @@
 
 import contextlib
 import multiprocessing
+import time
 
 from coordination.python_test import raised
 from harness import main, wait_until
@@ -129,17 +130,18 @@ def moves_do_not_wait_for_unreachable_files():
         script_as(c, ADA, "cairn queue create q; mkdir results limited; mkdir -m 777 empty")
         c.cairn("quota", "set", c.mount / "limited", "--bytes", "1G")
         script_as(c, ADA, "seq 9000 | tee limited/copy >stored; chmod 444 stored", point)
+        script_as(c, ADA, "seq 9000 >foreign; sync foreign")
         expected = (c.mount / "stored").read_text()
         c.pause("chunk", 1)
         script_as(c, ADA, """seq 9000 >buffered; timeout -s KILL 8 mv empty limited
-            timeout -s KILL 20 mv stored buffered q""", point)
+            timeout -s KILL 20 mv stored buffered foreign q <foreign""", point)
         assert (c.mount / "q/stored").stat().st_size == len(expected)
         queue = cairn.Queue(c.mount / "q")
-        assert queue.take(3) is None and queue.status().writing == 2
+        assert queue.take(3) is None and queue.status().writing == 3
         c.resume("chunk", 1)
-        wait_until(lambda: queue.status().ready == 2, 60, "the synced jobs to become ready")
+        wait_until(lambda: queue.status().ready == 3, 60, "the synced jobs to become ready")
         script_as(c, ADA, "cairn queue work q --until-empty --results results -- cat")
-        assert [path.read_text() for path in (c.mount / "results").iterdir()] == [expected] * 2
+        assert [path.read_text() for path in (c.mount / "results").iterdir()] == [expected] * 3
 
 
 def idle_children_do_not_keep_a_lock_whose_sync_has_timed_out():
@@ -156,9 +158,34 @@ def idle_children_do_not_keep_a_lock_whose_sync_has_timed_out():
         script_as(c, BEN, "timeout 40 cairn lock run lock -- test -s out")
 
 
+def a_published_file_is_synced_whatever_its_age_and_path():
+    with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _):
+        script_as(c, ADA, "seq 9000 | tee old >upload; sync .; mkdir -p d/e; ln -s d/e link")
+        time.sleep(181)  # A birth time cannot be set.
+        script_as(c, ADA, "seq 9000 | tee d/f >>upload; touch -d yesterday upload")
+        script_as(c, ADA, "cat upload d/f", point)
+        c.pause("chunk", 1)
+        script_as(c, ADA, "cairn lock run lock -- mv old archived", point)
+        for script in ("cairn lock run lock -- mv upload done",
+                       "cairn lock run lock -- mv done open <done",
+                       "cairn txn --symlink link/../f l",
+                       """python3 -c 'import cairn
+cairn.transaction(".").symlink("link/../f", "l").commit()'"""):
+            assert "not all writes" in refusal_of(c, ADA, script, point)
+
+        def produce():
+            with cairn.durable(point):
+                yield (point / "out").write_bytes(b"x" * 50_000)
+
+        next(generator := produce())
+        raised(cairn.Unavailable, generator.close)
+        c.resume("chunk", 1)
+
+
 if __name__ == "__main__":
     main(after_a_power_cut_exactly_the_jobs_with_losses_fail,
          a_loss_counts_however_the_file_has_become_output,
          unreachable_files_hold_up_only_what_depends_on_them,
          moves_do_not_wait_for_unreachable_files,
-         idle_children_do_not_keep_a_lock_whose_sync_has_timed_out)
+         idle_children_do_not_keep_a_lock_whose_sync_has_timed_out,
+         a_published_file_is_synced_whatever_its_age_and_path)
