@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "client/moved_files.h"
 #include "common/backoff.h"
 #include "common/mount_request.h"
@@ -104,9 +105,9 @@ Result<LostFiles> SelectiveSync::SyncAtOrBelow(const Identity& who, InodeId top,
   WrittenFiles moved{{}, losses.newest()};
   const std::vector<InodeId> unsynced = write_back_.ListUnsynced();
   moved.inodes = MovedFileSearch(files_, names, who).Run(top, unsynced, losses.ListFiles());
-  if (!HasOwnWrites(top)) RETURN_IF_ERROR(SyncWritesOfOtherMounts(top));
   RETURN_IF_ERROR(
       SyncAndMark([&](InodeId file) { return MayBeBelow(file, top, moved.inodes); }, timeout));
+  RETURN_IF_ERROR(SyncWritesOfOtherMounts(top));
   RETURN_IF_ERROR(power_.AwaitAllMounts());
   ASSIGN_OR_RETURN(LostFiles incomplete, incomplete_.FindAtOrBelow(who, top));
   LostFiles unmarked = losses.TakeUnmarkedBelow(who.uid, top);
@@ -172,15 +173,6 @@ Result<LostFiles> SelectiveSync::CheckReadBack(FileWriter& writer, std::optional
   return losses.ListOf({{writer.id()}, last_earlier_loss});
 }
 
-bool SelectiveSync::HasOwnWrites(InodeId inode) const {
-  const FileStatePtr file = mount_.files.Find(inode);
-  if (file != nullptr) {
-    FileWriter& writer = file->writer();
-    if (writer.NeedsSync() || (writer.HasHandles() && writer.tokens().Cover(O_WRONLY))) return true;
-  }
-  return unsynced_.Contains(inode) || mount_.session.losses().MayHaveLost(inode);
-}
-
 // A file that is gone or closed to this mount is skipped.
 Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file, bool becomes_job) {
   const auto unless_refused = [](const Status& error) {
@@ -193,11 +185,14 @@ Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file, bool becomes_job) {
   auto opened = files_.Open({::geteuid(), ::getegid(), {}}, file, O_RDONLY);
   if (!opened) opened = files_.Open({found.st_uid, found.st_gid, {}}, file, O_RDONLY);
   if (!opened) return unless_refused(opened.error());
-  const bool is_held = becomes_job && opened->file->session != kUnleased &&
-                       held_.HoldIfSlow(found, FileHandle::Of(opened->file).writer());
-  Status synced = is_held ? OkStatus() : files_.Fsync(opened->file);
-  files_.Release(opened->file);
-  return synced;
+  const absl::Cleanup release = [&] { files_.Release(opened->file); };
+  if (opened->file->session == kUnleased) return files_.Fsync(opened->file);
+  // An fsync would use up an error that a writer on this mount has yet to see.
+  FileWriter& writer = FileHandle::Of(opened->file).writer();
+  UnsyncedChunks all;  // Any may have been written since this mount last synced it.
+  all.AddUnknown(writer.CommittedChunks());
+  writer.InheritUnsynced(all);
+  return becomes_job && held_.HoldIfSlow(found, writer) ? OkStatus() : writer.Sync();
 }
 
 // The contents of a smaller file are committed with its inode.
@@ -205,7 +200,7 @@ Status SelectiveSync::SyncIfJob(FileWriter& writer) {
   if (!mount_.session.names().IsJob(writer.id()) || !writer.NeedsSync()) return OkStatus();
   if (writer.Size() <= kMaxInlineBytes && writer.CommittedChunks().empty()) return OkStatus();
   RETURN_IF_ERROR(writer.Flush());
-  RETURN_IF_ERROR(writer.Sync());
+  if (writer.Unsynced().HasOwnWrites()) RETURN_IF_ERROR(writer.Sync());
   return incomplete_.StoreMarks(Deadline::After(mount_.options.timeout),
                                 [&](InodeId file) { return file == writer.id(); });
 }
@@ -218,11 +213,13 @@ Status SelectiveSync::SyncBeforeNaming(InodeId directory, std::string_view name,
   const bool has_chunks =
       S_ISREG(source.st_mode) && std::cmp_greater(source.st_size, kMaxInlineBytes);
   if (!has_chunks) return OkStatus();
-  if (!HasOwnWrites(file)) return SyncWritesOfOtherMounts(file, /*becomes_job=*/true);
-  const WrittenFiles files{{file}, mount_.session.losses().newest()};
-  if (held_.HoldIfSlow(source)) return OkStatus();
-  ASSIGN_OR_RETURN(const LostFiles lost, SyncWritten(files, mount_.options.timeout));
-  return lost.error;
+  if (!write_back_.IsSettled(file)) {
+    const WrittenFiles files{{file}, mount_.session.losses().newest()};
+    if (held_.HoldIfSlow(source)) return OkStatus();
+    ASSIGN_OR_RETURN(const LostFiles lost, SyncWritten(files, mount_.options.timeout));
+    RETURN_IF_ERROR(lost.error);
+  }
+  return SyncWritesOfOtherMounts(file, /*becomes_job=*/true);
 }
 
 // A file that both mounts keep writing is left to its usual schedule.

@@ -52,8 +52,6 @@ class SelectiveSync {
   // `moved` is as MovedFileSearch returns it.
   bool MayBeBelow(InodeId file, InodeId top, const std::vector<InodeId>& moved) const;
   bool HasEpochChanged(const FileWriter& writer, ByteRange bytes) const;
-  // Whether this mount may have unsynced or lost writes of the file. Readers do not count.
-  bool HasOwnWrites(InodeId inode) const;
   Status SyncWritesOfOtherMounts(InodeId file, bool becomes_job = false);
   bool IsKnownBelow(InodeId file, InodeId top) const;
 

@@ -130,11 +130,12 @@ def moves_do_not_wait_for_unreachable_files():
         script_as(c, ADA, "cairn queue create q; mkdir results limited; mkdir -m 777 empty")
         c.cairn("quota", "set", c.mount / "limited", "--bytes", "1G")
         script_as(c, ADA, "seq 9000 | tee limited/copy >stored; chmod 444 stored", point)
-        script_as(c, ADA, "seq 9000 >foreign; sync foreign")
+        script_as(c, ADA, "seq 5000 >foreign; sync foreign", point)
+        script_as(c, ADA, "seq 5001 9000 >>foreign; sync foreign")
         expected = (c.mount / "stored").read_text()
         c.pause("chunk", 1)
         script_as(c, ADA, """seq 9000 >buffered; timeout -s KILL 8 mv empty limited
-            timeout -s KILL 20 mv stored buffered foreign q <foreign""", point)
+            timeout -s KILL 20 mv stored buffered foreign q <>foreign""", point)
         assert (c.mount / "q/stored").stat().st_size == len(expected)
         queue = cairn.Queue(c.mount / "q")
         assert queue.take(3) is None and queue.status().writing == 3
@@ -168,6 +169,7 @@ def a_published_file_is_synced_whatever_its_age_and_path():
         script_as(c, ADA, "cairn lock run lock -- mv old archived", point)
         for script in ("cairn lock run lock -- mv upload done",
                        "cairn lock run lock -- mv done open <done",
+                       "cairn txn --rename open claimed <>open",
                        "cairn txn --symlink link/../f l",
                        """python3 -c 'import cairn
 cairn.transaction(".").symlink("link/../f", "l").commit()'"""):
