@@ -93,6 +93,7 @@ void OutputTail::PassOn(Stream& stream) {
   const Status written =
       WriteWhole(stream.result >= 0 ? stream.result : stream.targets.back(), bytes);
   if (written.ok() || IsOptional(stream.targets.back())) return;
+  is_log_refused_ |= stream.result < 0;
   status_ = Status::Error(
       ErrorCode::kIoError, "cannot {}: {}",
       stream.result >= 0 ? "store the result in $TMPDIR" : "forward the command's output",

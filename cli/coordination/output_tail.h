@@ -32,6 +32,7 @@ class OutputTail {
   void Start();
   // Passes on what the pipes still have. Fails if some output could not be written.
   Status Finish();
+  bool is_log_refused() const { return is_log_refused_; }  // As opposed to the result.
   const std::string& text() const { return text_; }
 
  private:
@@ -50,6 +51,7 @@ class OutputTail {
   std::thread thread_;
   std::string text_;
   Status status_;
+  bool is_log_refused_ = false;
 };
 
 }  // namespace cairn

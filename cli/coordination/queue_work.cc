@@ -195,6 +195,7 @@ class QueueWorker {
     ASSIGN_OR_RETURN(const CommandEnd end, RunGuarded(command, signals, witness_));
     is_asked_to_end_ = end.stop_signal != 0;
     if (const Status stored = tail.Finish(); !stored.ok()) {
+      if (tail.is_log_refused()) return Fail(stored);
       if (!IsOversized(job, output, {ErrorCode::kNoSpace, ""}) && !WasCrowdedOut(output, signals))
         return Fail(stored);
       return JobAttempt{ExitCode::kFailed, stored.message(), is_asked_to_end_};

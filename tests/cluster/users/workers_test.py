@@ -280,6 +280,9 @@ def a_job_is_kept_if_it_was_truncated_or_its_log_was_refused():
         for command in ("'cat >&2' 2>logs/log", "'truncate -s 5 q/job'"):
             refusal_of(c, ADA, f"cairn queue work q --once -- sh -c {command}")
             assert (c.mount / "q/job").exists(), command
+        refusal_of(c, ADA, "cairn queue work q --until-empty --results . -- "
+                           "sh -c 'seq 90000 >&2' 2>logs/log")
+        assert (c.mount / "q/job").exists()
 
 
 def a_timeout_kills_the_job_although_proc_is_of_an_outer_namespace():
