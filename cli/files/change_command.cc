@@ -55,12 +55,18 @@ bool NeedsShellGuard(const std::string& name) {
          fmt::format("|{}|", kLaunchers).find("|" + program + "|") != std::string::npos;
 }
 
+// A second copy of the path would be taken for an output file, as in `wc <"$1" | tee out`. Commands
+// written for release 0.3, such as `logger "$CAIRN_PATH" && gzip`, still rely on getting one.
+bool HandlesPathItself(const std::string& script, const FinalCommand& last) {
+  if (last.takes_path_variable || (last.script_passes_argument && !last.is_function)) return true;
+  const bool uses_variable = script.find("CAIRN_PATH") != std::string::npos;
+  return (last.is_terminated || last.is_piped) && (uses_variable || last.script_expands_argument);
+}
+
 std::string ScriptWithPath(std::string script) {
   const FinalCommand last = FindFinalCommand(script);
   if (last.has_open_redirection) return script.insert(last.end_offset, R"( "$@")");
-  const bool uses_path =
-      last.script_expands_argument || script.find("CAIRN_PATH") != std::string::npos;
-  if (last.name.empty() || (last.is_terminated && uses_path)) return script;
+  if (last.name.empty() || HandlesPathItself(script, last)) return script;
   if (last.name == "eval") {
     // It parses its arguments again, so it gets a reference to the path instead of its text.
     if (!last.has_arguments) return script;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -30,6 +31,15 @@ bool IsShellAssignment(std::string_view word) {
       name, [](char c) { return c == '_' || absl::ascii_isalnum(static_cast<unsigned char>(c)); });
 }
 
+bool IsShellTest(std::string_view name) {
+  return name == "test" || name == "[" || name == "[[" || name == "case";
+}
+
+bool IsPathVariable(std::string word) {
+  std::erase_if(word, [](char c) { return c == '"' || c == '{' || c == '}'; });
+  return word == "$1" || word == "$@" || word == "$CAIRN_PATH";
+}
+
 // NOLINTBEGIN(misc-no-recursion): the grammar is recursive, and kMaxShellNesting bounds the depth.
 class ShellScanner {
  public:
@@ -37,7 +47,9 @@ class ShellScanner {
 
   FinalCommand Scan() {
     FinalCommand last = ScanCommands();
-    last.script_expands_argument = expands_argument_;
+    last.is_function = functions_.contains(last.name);
+    last.script_expands_argument = argument_uses_ > 0;
+    last.script_passes_argument = argument_uses_ > auxiliary_uses_;
     return is_malformed_ || !AtEnd() ? FinalCommand() : last;
   }
 
@@ -52,6 +64,7 @@ class ShellScanner {
     FinalCommand last;
     std::vector<Construct> open;
     std::vector<HereDocument> here_documents;
+    bool awaits_piped_command = false;
 
     void Close(Construct construct) {
       if (!open.empty() && open.back() == construct) open.pop_back();
@@ -94,6 +107,7 @@ class ShellScanner {
     for (SkipBlanks(); !AtEnd() && (!list.open.empty() || !NextIsOneOf(")")); SkipBlanks()) {
       if (ScanSeparator(list)) continue;
       if (list.last.is_terminated) list.last = {};
+      list.last.is_piped |= std::exchange(list.awaits_piped_command, false);
       if (NextIsOneOf("<>")) {
         ScanRedirection(list);
       } else {
@@ -108,9 +122,13 @@ class ShellScanner {
     if (Take("#")) {
       TakeUntil('\n');
       list.last = {};
-    } else if (Take("&&") || Take("|") || Take(";;")) {
+    } else if (Take("&&") || Take("||") || Take(";;")) {
       list.last = {};
+    } else if (Take("|")) {
+      list.last = {};
+      list.awaits_piped_command = true;
     } else if (Take("(")) {
+      if (!list.last.is_terminated) functions_.insert(list.last.name);
       list.open.push_back(Construct::kParenthesis);
       list.last = {};
     } else if (Take(")")) {
@@ -119,7 +137,7 @@ class ShellScanner {
     } else if (Take("&>>") || Take("&>")) {
       // A redirection in bash, but `&` in dash. Arguments belong before it in both.
       SkipBlanks();
-      TakeWord();
+      TakeAuxiliaryWord();
       list.last.is_terminated = true;
     } else if (Take(";") || Take("&")) {
       list.last.is_terminated = true;
@@ -133,6 +151,7 @@ class ShellScanner {
   }
 
   void ScanRedirection(CommandList& list) {
+    const bool is_input = NextIsOneOf("<");
     const bool is_here_string = Take("<<<");
     const bool is_here_document = !is_here_string && Take("<<");
     const bool strips_tabs = is_here_document && Take("-");
@@ -140,7 +159,8 @@ class ShellScanner {
     while (Take(">|") || Take("<") || Take(">")) {
     }
     SkipBlanks();
-    std::string target = TakeWord();
+    std::string target = is_input ? TakeWord() : TakeAuxiliaryWord();
+    list.last.takes_path_variable |= is_input && IsPathVariable(target);
     // Bash expands the word after `>&` twice.
     if (target.empty() && (is_here_document || is_duplication)) GiveUp();
     list.last.has_open_redirection = target.empty();
@@ -162,11 +182,12 @@ class ShellScanner {
 
   void ScanWord(CommandList& list) {
     const size_t offset = at_;
-    std::string word = TakeWord();
+    std::string word = IsShellTest(list.last.name) ? TakeAuxiliaryWord() : TakeWord();
     const bool is_number = word.find_first_not_of("0123456789") == std::string::npos;
     if (is_number && NextIsOneOf("<>")) return;
     if (!list.last.name.empty()) {
       list.last.has_arguments = true;
+      list.last.takes_path_variable |= IsPathVariable(word);
       return;
     }
     if (word == "case") list.open.push_back(Construct::kCase);
@@ -180,6 +201,14 @@ class ShellScanner {
     const size_t begin = at_;
     SkipWordParts(" \t\n;&|()<>", /*is_quoted=*/false);
     return absl::StrReplaceAll(std::string(script_.substr(begin, at_ - begin)), {{"\\\n", ""}});
+  }
+
+  // Takes a word whose use of $1 does not pass the file to a program.
+  std::string TakeAuxiliaryWord() {
+    const size_t passed = argument_uses_ - auxiliary_uses_;
+    std::string word = TakeWord();
+    auxiliary_uses_ = argument_uses_ - passed;
+    return word;
   }
 
   void SkipWordParts(std::string_view ends, bool is_quoted) {
@@ -225,7 +254,9 @@ class ShellScanner {
     }
   }
 
-  void NoteParameter() { expands_argument_ = expands_argument_ || NextIsOneOf("1@*"); }
+  void NoteParameter() {
+    if (NextIsOneOf("1@*")) ++argument_uses_;
+  }
 
   void SkipCharacter() {
     if (Take("${") || Take("$")) {
@@ -240,7 +271,9 @@ class ShellScanner {
   const std::string_view script_;
   size_t at_ = 0;
   int depth_ = 0;
-  bool expands_argument_ = false;
+  std::set<std::string> functions_;
+  size_t argument_uses_ = 0;
+  size_t auxiliary_uses_ = 0;
   bool is_malformed_ = false;
 };
 // NOLINTEND(misc-no-recursion)

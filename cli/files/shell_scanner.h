@@ -19,8 +19,16 @@ struct FinalCommand {
   bool has_open_redirection = false;
   // It is followed by `;`, `&` or a newline.
   bool is_terminated = false;
+  // Its standard input is the output of an earlier command.
+  bool is_piped = false;
+  // The script defines it, so $1 may be the function's parameter.
+  bool is_function = false;
+  // One of its arguments, or its input file, is exactly $1, $@ or $CAIRN_PATH.
+  bool takes_path_variable = false;
   // A word anywhere in the script expands $1, $@ or $*.
   bool script_expands_argument = false;
+  // The same, except in tests such as `[ -s "$1" ]` and in the names of output files.
+  bool script_passes_argument = false;
 };
 
 // The name is empty if the script ends in any other way, such as with an operator, a compound

@@ -241,7 +241,7 @@ void AddWatchVerb(CLI::App& app, Action& chosen) {
       ->allow_extra_args(false);
   CLI::Option* json = verb.add_flag("--json", options->json, "Print one line of JSON per change");
   verb.add_option("--exec", options->command,
-                  "Run this command for each change, with the path appended")
+                  "Run this shell command for each change; the path is $1, or else appended")
       ->excludes(json);
   verb.add_flag("--no-follow", options->no_follow, "Exit after reporting past changes");
   verb.callback([&chosen, options] {

@@ -64,7 +64,6 @@ TEST_F(ChangeCommandTest, ArgumentsThatResembleSyntaxAreKept) {
   ExpectNotes("./note a#b done A=1", "[a#b][done][A=1]" + noted_);
   ExpectNotes("./note $((1 << (2))) ${NONE:-;} `echo a;`", "[4][;][a]" + noted_);
   ExpectNotes("./note \"$(echo \")'\")\"", "[)']" + noted_);
-  ExpectNotes("./note \"$1\"", noted_ + noted_);
   ExpectNotes("LABEL=a \"./note\"", "[a]" + noted_);
   ExpectNotes("shift; \"./note\"", "[]");
   ExpectNotes("head -n 1 >notes <", "#!/bin/sh\n");
@@ -78,6 +77,31 @@ TEST_F(ChangeCommandTest, ACompleteScriptFindsThePathInItsFirstParameter) {
         "sh <<'END'\n./note \"$CAIRN_PATH\"\nEND"}) {
     ExpectNotes(command, noted_);
   }
+}
+
+TEST_F(ChangeCommandTest, ACommandThatPassesThePathGetsNoSecondCopy) {
+  for (const char* command : {R"(./note "$1")", R"(./note "${CAIRN_PATH}")", R"(./note "$@" >log)",
+                              R"(f() { ./note "$@"; }; f "$1")", R"(f=$1; ./note "$f")",
+                              R"(./note "$1" && rm -f lock)"}) {
+    ExpectNotes(command, noted_);
+  }
+  for (const char* command :
+       {R"(wc -l <"$1" | tee notes)", R"(n=$(wc -l <"$1"); echo $n | tee notes)",
+        "wc -l <\"$CAIRN_PATH\" |\n tee notes", R"({ wc -l <"$CAIRN_PATH"; } | tee notes)",
+        R"(wc -l <"$CAIRN_PATH" >notes)"}) {
+    ExpectNotes(command, "2\n");
+  }
+  EXPECT_EQ(LoadFile(PosixFiles(), path_).value_or(""), "#!/bin/sh\n: >ran\n");
+}
+
+TEST_F(ChangeCommandTest, ACommandThatOnlyTestsOrLogsThePathStillGetsIt) {
+  for (const char* command :
+       {R"([ -s "$1" ] && ./note)", R"(test ! -s "$1" || ./note)", R"(f() { ./note "$1"; }; f)",
+        R"(./note >"$1.log")", R"(./note 2>"$(dirname "$1")/log")",
+        R"(echo "$CAIRN_PATH" | cat; ./note)", R"(ls "$CAIRN_PATH" && ./note)"}) {
+    ExpectNotes(command, noted_);
+  }
+  ExpectNotes(R"(./note -o "$CAIRN_PATH.out")", "[-o][" + path_ + ".out]" + noted_);
 }
 
 TEST_F(ChangeCommandTest, ACommandWithoutAProgramFails) {
