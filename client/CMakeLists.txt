@@ -21,7 +21,7 @@ cairn_library(cairn_client
           write/range_lease.cc write/file_writer_flush.cc write/file_writer_state.cc
           chunks/kept_writes.cc metadata/known_names.cc metadata/loss_log.cc unsynced_files.cc write_back.cc
           held_jobs.cc incomplete_files.cc interrupted_jobs.cc moved_files.cc power_loss_check.cc
-          selective_sync.cc server_observer.cc
+          selective_sync.cc server_observer.cc sync_without_open.cc
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc cache_limits.cc
           chunks/hedged_read.cc chunks/read_balancer.cc chunks/chunk_client_write.cc
           chunks/send_pacer.cc chunks/send_queue.cc chunks/send_scheduler.cc chunks/send_window.cc

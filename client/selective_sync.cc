@@ -10,6 +10,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "client/moved_files.h"
+#include "client/sync_without_open.h"
 #include "common/backoff.h"
 #include "common/mount_request.h"
 
@@ -173,10 +174,11 @@ Result<LostFiles> SelectiveSync::CheckReadBack(FileWriter& writer, std::optional
   return losses.ListOf({{writer.id()}, last_earlier_loss});
 }
 
-// A file that is gone or closed to this mount is skipped.
+// A file that is gone is skipped.
 Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file, bool becomes_job) {
   const auto unless_refused = [](const Status& error) {
-    return error.code() < ErrorCode::kIoError ? OkStatus() : error;
+    const bool is_refusal = error.code() < ErrorCode::kIoError && error.code() != ErrorCode::kBusy;
+    return is_refusal ? OkStatus() : error;
   };
   const Result<Entry> entry = files_.GetAttributes(file);
   if (!entry) return unless_refused(entry.error());
@@ -184,7 +186,8 @@ Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file, bool becomes_job) {
   if (!MayHaveUnsyncedChunks(found)) return OkStatus();
   auto opened = files_.Open({::geteuid(), ::getegid(), {}}, file, O_RDONLY);
   if (!opened) opened = files_.Open({found.st_uid, found.st_gid, {}}, file, O_RDONLY);
-  if (!opened) return unless_refused(opened.error());
+  if (!opened && opened.error().code() >= ErrorCode::kIoError) return opened.error();
+  if (!opened) return unless_refused(SyncWithoutOpen(mount_, file));
   const absl::Cleanup release = [&] { files_.Release(opened->file); };
   if (opened->file->session == kUnleased) return files_.Fsync(opened->file);
   // An fsync would use up an error that a writer on this mount has yet to see.
@@ -215,9 +218,10 @@ Status SelectiveSync::SyncBeforeNaming(InodeId directory, std::string_view name,
   if (!has_chunks) return OkStatus();
   if (!write_back_.IsSettled(file)) {
     const WrittenFiles files{{file}, mount_.session.losses().newest()};
-    if (held_.HoldIfSlow(source)) return OkStatus();
-    ASSIGN_OR_RETURN(const LostFiles lost, SyncWritten(files, mount_.options.timeout));
-    RETURN_IF_ERROR(lost.error);
+    if (!held_.HoldIfSlow(source)) {
+      ASSIGN_OR_RETURN(const LostFiles lost, SyncWritten(files, mount_.options.timeout));
+      RETURN_IF_ERROR(lost.error);
+    }
   }
   return SyncWritesOfOtherMounts(file, /*becomes_job=*/true);
 }

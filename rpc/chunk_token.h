@@ -16,6 +16,7 @@ namespace cairn {
 // Rights inside TokenClaims.
 inline constexpr uint32_t kTokenRead = 1;
 inline constexpr uint32_t kTokenWrite = 2;
+inline constexpr uint32_t kTokenSync = 4;  // The other two include it. From cluster version 4 on.
 
 inline constexpr size_t kTokenKeyBytes = 32;  // of a key's secret
 // A longer one is refused unread. One without bases has about 100 bytes, and each base adds 10.

@@ -80,7 +80,8 @@ class Doorkeeper {
       if (sync.request.chunks(0).session() != chunk.session()) {
         return Status::Error(ErrorCode::kTokenRefused, "a sync request cannot span two sessions");
       }
-      ASSIGN_OR_RETURN(sync.permit, gate_.Admit(chunk, *token, kTokenRead | kTokenWrite));
+      ASSIGN_OR_RETURN(sync.permit,
+                       gate_.Admit(chunk, *token, kTokenRead | kTokenWrite | kTokenSync));
       AddressHighestLayer(sync.permit.access, chunk);
       if (sync.permit.access.bases != nullptr) layered.emplace_back(i, sync.permit.access);
     }

@@ -18,10 +18,13 @@ void HandleGetAttributes(const HandlerParts& parts,
   const v1::GetAttributesRequest& request = call.request();
   const InodeId inode(request.inode());
   if (request.to_read()) {
-    return parts.leases.AskWriter(call.session(), inode, /*settle=*/true,
-                                  [&parts, call, inode](const auto&) {
-                                    call.Finish(parts.replies.LeasedEntry(call.session(), inode));
-                                  });
+    const auto reply = [&parts, call, inode](const auto&) {
+      Result<v1::EntryResponse> entry = parts.replies.LeasedEntry(call.session(), inode);
+      if (entry && call.request().wants_sync_token())
+        parts.tokens.AddSyncToken(call.session(), *entry);
+      call.Finish(std::move(entry));
+    };
+    return parts.leases.AskWriter(call.session(), inode, /*settle=*/true, reply);
   }
   Result<v1::EntryResponse> entry = parts.replies.LeasedEntry(call.session(), inode);
   if (!entry) {

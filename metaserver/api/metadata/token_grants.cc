@@ -38,6 +38,11 @@ void TokenGrants::AddReadToken(const Principal& principal, SessionId session,
   if (entry.token().size() > kLongestUnaskedToken) entry.clear_token();
 }
 
+void TokenGrants::AddSyncToken(SessionId session, v1::EntryResponse& entry) {
+  const InodeId inode(entry.attributes().inode());
+  if (entry.has_file()) entry.set_token(issuer_.Issue(session, inode, kTokenSync, entry.file()));
+}
+
 // The token stands for the checks of an open. They are not repeated, because what was opened keeps
 // its rights.
 Status TokenGrants::RegisterOpened(const Principal& principal, const v1::CloseRequest& request) {
@@ -55,7 +60,7 @@ Status TokenGrants::RegisterOpened(const Principal& principal, const v1::CloseRe
   size_t refused = 0;
   for (const v1::OpenedFile& file : request.opened()) {
     const std::optional<v1::TokenClaims> claims = issuer_.ClaimsOf(file.token(), session);
-    const bool proven = claims && claims->inode() == file.inode();
+    const bool proven = claims && claims->inode() == file.inode() && claims->rights() != kTokenSync;
     if (!proven || !sessions_.RegisterReported(session, InodeId(file.inode()))) ++refused;
   }
   // An error would make the mount repeat the request, and hold up its closes.

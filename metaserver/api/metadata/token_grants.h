@@ -26,6 +26,8 @@ class TokenGrants {
   // `reader` may read it and the entry has all that an open needs.
   void AddReadToken(const Principal& principal, SessionId session, const v1::Caller& reader,
                     v1::EntryResponse& entry);
+  // Adds a token that can only sync the file. Moving a file needs no right to open it.
+  void AddSyncToken(SessionId session, v1::EntryResponse& entry);
   // Adds a token in place of the writer's `token`, if that cannot write the file as it is now.
   void RefreshWriteToken(const Principal& principal, SessionId session, const std::string& token,
                          v1::EntryResponse& entry);
