@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_split.h"
 #include "cairn/v1/methods.pb.h"
 #include "cairn/v1/transaction.pb.h"
 #include "fuse_client/command_caller.h"
@@ -41,8 +42,35 @@ Result<CoveredInodes> CoveredFor(fuse_req_t request, const Identity& who, Descri
   return covered;
 }
 
+Result<Entry> LookUpBelow(MountedFileSystem& files, Identity who, InodeId directory,
+                          const std::string& path) {
+  who.is_unprivileged = false;  // As in FindInodeOfCall().
+  Result<Entry> entry = Fail(ErrorCode::kNotFound, "the path is empty");
+  for (const auto part : absl::StrSplit(path, '/', absl::SkipEmpty())) {
+    if (part == ".") continue;
+    entry = files.Lookup(who, directory, std::string(part));
+    RETURN_IF_ERROR(entry);
+    directory = InodeId(entry->attributes.st_ino);
+  }
+  return entry;
+}
+
+// As with rename(2) and link(2), what a job moves is its output, even if the caller syncs nothing.
+void NoteMovedBySteps(fuse_req_t request, const Identity& who, InodeId directory,
+                      const v1::TransactRequest& transaction) {
+  const auto note = [&](const std::string& path) {
+    ScopesOf(request).OnMoved(
+        CallingActor(), [&] { return LookUpBelow(FileSystemOf(request), who, directory, path); });
+  };
+  for (const v1::Step& step : transaction.steps()) {
+    if (!step.source().empty()) note(step.source());
+    if (step.kind() == v1::Step::EXCHANGE) note(step.path());
+  }
+}
+
 // The transaction itself reports a malformed request or an outage.
-Status PrepareContents(fuse_req_t request, std::string_view bytes) {
+Status PrepareContents(fuse_req_t request, const Identity& who, InodeId directory,
+                       std::string_view bytes) {
   v1::TransactRequest transaction;
   if (!transaction.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return OkStatus();
   // Unlike a written file, the data of a step cannot inherit the mark of an incomplete input.
@@ -54,6 +82,7 @@ Status PrepareContents(fuse_req_t request, std::string_view bytes) {
   // A published file must be complete, even if the mount dies next.
   const auto has_source = [](const v1::Step& step) { return !step.source().empty(); };
   if (std::ranges::any_of(transaction.steps(), has_source)) {
+    NoteMovedBySteps(request, who, directory, transaction);
     AwaitReleases(request);
     (void)FileSystemOf(request).ReportCloses(Deadline::After(std::chrono::seconds(2))).ok();
   }
@@ -67,7 +96,7 @@ Result<std::string> RunTransaction(fuse_req_t request, Identity who, InodeId dir
   ASSIGN_OR_RETURN(CoveredInodes covered, CoveredFor(request, who, calls));
   const TransactionOrigin origin{directory, calls.owner(), KernelLink::CallingThread(),
                                  calls.may_change, std::move(covered.barriers)};
-  RETURN_IF_ERROR(PrepareContents(request, bytes));
+  RETURN_IF_ERROR(PrepareContents(request, who, directory, bytes));
   Result<std::string> response = context.files.Transact(who, origin, bytes);
   // The descriptor of a caller that was killed is released while its call goes on.
   if (calls.is_closed) context.files.EndTransactions(calls.owner());

@@ -4,7 +4,9 @@ import contextlib
 import multiprocessing
 import time
 
+from access import export_test
 from coordination.python_test import raised
+from hand_made import hand_made_cluster
 from harness import main, wait_until
 from mounts.accepted_writes_test import extra_mount
 from python_module import cairn
@@ -69,6 +71,7 @@ def a_loss_counts_however_the_file_has_become_output():
         f"{WRITE}; " + locked(f"mv out done; {pause}"),
         f"mkdir d; (cd d; {WRITE}); " + locked(f"mv d done; {pause}"),
         # The descriptor keeps the mount from syncing the moved file by itself.
+        f"{WRITE}; exec 3<out; " + locked(f"cairn txn --no-sync --rename out done; {pause}"),
         f"{WRITE}; exec 3<out; mkdir d; cairn txn --no-sync --rename out d/out; {pause}; "
         "cairn freeze d",
         f"{WRITE}; mkdir d; ln out d; rm out; {pause}; cairn txn --rename d done",
@@ -145,6 +148,20 @@ def moves_do_not_wait_for_unreachable_files():
         assert [path.read_text() for path in (c.mount / "results").iterdir()] == [expected] * 3
 
 
+def a_job_syncs_a_moved_file_that_its_mount_may_not_read():
+    with hand_made_cluster(metaservers=1) as c:
+        install_for_all(c)
+        script_as(c, 0, "mkdir -m 777 inbox; sync .")
+        c.cairn("export", "set", "guest", "--path", "/inbox", "--squash", "all")
+        guest = export_test.mount(c, "guest", "/inbox", "timeout=3s")
+        script_as(c, ADA, "umask 077; seq 9000 | tee inbox/a inbox/b >inbox/c; cairn sync inbox")
+        script_as(c, BEN, "cairn lock run lock -- mv a done; ! cat done 2>/dev/null", guest)
+        c.pause("chunk", 1)
+        for script in ("cairn lock run lock -- mv b done", "cairn txn --rename c done"):
+            assert "not all writes" in refusal_of(c, BEN, script, guest)
+        c.resume("chunk", 1)
+
+
 def idle_children_do_not_keep_a_lock_whose_sync_has_timed_out():
     with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _), \
             contextlib.ExitStack() as stack:
@@ -189,5 +206,6 @@ if __name__ == "__main__":
          a_loss_counts_however_the_file_has_become_output,
          unreachable_files_hold_up_only_what_depends_on_them,
          moves_do_not_wait_for_unreachable_files,
+         a_job_syncs_a_moved_file_that_its_mount_may_not_read,
          idle_children_do_not_keep_a_lock_whose_sync_has_timed_out,
          a_published_file_is_synced_whatever_its_age_and_path)
