@@ -23,6 +23,7 @@ namespace cairn {
 namespace {
 
 constexpr uint32_t kUsualUmask = 022;
+constexpr uint64_t kMaxSequenceStride = 1000;
 
 uint32_t UmaskOfStep(const TransactionRun& run, const v1::Step& step) {
   if (step.has_mode()) return 0;
@@ -112,10 +113,15 @@ Result<InodeId> PutSource(TransactionRun& run, const v1::Step& step, const PathP
 
 Result<PathPlace> FindPlaceOfPut(TransactionRun& run, const v1::Step& step) {
   if (!step.is_sequential()) return run.FindPlace(step.path());
-  const std::string path =
-      fmt::format("{}{:0{}}", step.path(), run.NextSequence(), kSequenceDigits);
-  ASSIGN_OR_RETURN(PathPlace place, run.FindPlace(path));
-  if (place.inode == InodeId()) return place;
+  // Another user, or a copy from another cluster, may have taken the next names. The growing
+  // stride gets past half a million of them.
+  const bool may_skip = run.txn().state().cluster_version() >= kSharedHostsClusterVersion;
+  for (uint64_t skipped = 0; skipped <= (may_skip ? kMaxSequenceStride : 0); ++skipped) {
+    const std::string path =
+        fmt::format("{}{:0{}}", step.path(), run.NextSequence(skipped), kSequenceDigits);
+    ASSIGN_OR_RETURN(PathPlace place, run.FindPlace(path));
+    if (place.inode == InodeId()) return place;
+  }
   return Fail(ErrorCode::kExists, "a file with the next sequence number already exists");
 }
 

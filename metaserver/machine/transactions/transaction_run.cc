@@ -118,6 +118,15 @@ void TransactionRun::EndChange() {
   for (const InodeChange& change : txn_.EndChange(command_.time()).inodes) Hold(change.inode);
 }
 
+uint64_t TransactionRun::NextSequence(uint64_t skipped) {
+  const v1::Books& books = txn_.state().books();
+  const uint64_t usual = books.revision() + ++sequences_;
+  if (skipped == 0 && usual > books.sequence_floor()) return usual;
+  const uint64_t next = std::max(usual, books.sequence_floor() + 1) + skipped;
+  txn_.mutable_state().mutable_books()->set_sequence_floor(next);
+  return next;
+}
+
 v1::LockEntry TransactionRun::OwnLock() const {
   v1::LockRequest wanted;
   *wanted.mutable_id() = request().id();

@@ -57,8 +57,9 @@ class TransactionRun {
   // Ends a change that a step has made by itself.
   void EndChange();
 
-  // Returns a number that is higher than all that were given before, even before a restore.
-  uint64_t NextSequence() { return txn_.state().books().revision() + ++sequences_; }
+  // Returns a number that is higher than all that were given before, even before a restore. It
+  // leaves `skipped` numbers unused, which requires cluster version 4.
+  uint64_t NextSequence(uint64_t skipped);
   // Gives the owner an exclusive flock(2), and returns it. kWouldBlock: another has one.
   Result<v1::LockEntry> Lock(InodeId inode);
   v1::LockEntry OwnLock() const;

@@ -108,6 +108,20 @@ TEST_F(TransactTest, SequentialNamesRise) {
   EXPECT_EQ(names.at(5).size(), 22u);
 }
 
+TEST_F(TransactTest, SequentialNamesRisePastThoseThatAreTaken) {
+  const uint64_t start = std::stoull(Run({Sequential("n-")}).name().substr(2));
+  Run({Mkdir("d")});
+  // Each file adds two revisions, so these names are the next ones after the loop.
+  for (uint64_t n = 0; n < 40; ++n) Run({Put(fmt::format("d/{:020}", start + 70 + n))});
+  std::vector<std::string> names{fmt::format("{:020}", start + 109)};
+  for (int i = 0; i < 30; ++i) {
+    const auto response = Transact(RequestOf({Sequential("d/"), Sequential("d/")}));
+    ASSERT_EQ(CodeOf(response), Code::kOk);
+    for (const v1::StepResult& result : response->results()) names.push_back(result.name());
+  }
+  EXPECT_EQ(std::ranges::adjacent_find(names, std::greater_equal()), names.end());
+}
+
 TEST_F(TransactTest, AQuotaRefusesTheWholeAndAllowsAReplacement) {
   Run({Mkdir("d"), Put("d/a")});
   v1::Command command;
