@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -29,6 +30,8 @@ constexpr int kMaxParallelJobs = 1024;
 constexpr uint64_t kJobsVisibleToWorker = 4096;  // As in FindJobFor().
 constexpr size_t kMaxNumberedNameBytes = 234;    // A dot and 20 digits follow.
 constexpr uint64_t kMinOversizedBytes = 1U << 20;
+constexpr size_t kMaxOversizedJobs = 3;
+constexpr Duration kMaxPauseForSpace = std::chrono::seconds(60);
 constexpr uint32_t kIdleWorkerWaitMs = 15'000;
 // Another worker may take the delayed job that this one waits for, and nothing tells of that.
 constexpr uint32_t kLastJobsWaitMs = 1000;
@@ -98,6 +101,7 @@ class QueueWorker {
 
   // Returns an exit code if the worker is to end.
   Result<std::optional<ExitCode>> TakeAndWork() {
+    std::this_thread::sleep_for(std::exchange(next_pause_, Duration::zero()));
     v1::Step take = StepAt(v1::Step::TAKE, queue_prefix_);
     take.set_seconds(timeout_seconds_);
     ASSIGN_OR_RETURN(const v1::StepResult job, owner_.Run(take));
@@ -229,6 +233,7 @@ class QueueWorker {
     attempt.is_last |= is_asked_to_end_;
     if (is_done == true) {
       oversized_jobs_.clear();
+      pause_for_space_ = kWorkerPauseAfterError;
       return attempt;
     }
     if (!is_done && !IsFaultOfJob(job, is_done.error()) &&
@@ -256,9 +261,9 @@ class QueueWorker {
             (options_.results && count_links(results_prefix_) > 0));
   }
 
-  // One large result must not end a shared worker, and a full disk must not fail every job.
+  // One user's results must not end a shared worker, and a full disk must not fail every job. So a
+  // worker that runs as a service slows down, and any other gives up.
   bool IsOversized(const v1::StepResult& job, const Descriptor& output, const Status& error) {
-    constexpr size_t kMaxOversizedJobs = 3;
     struct stat result{};
     struct statvfs space{};
     if (!options_.results || ::fstat(output.get(), &result) != 0) return false;
@@ -268,6 +273,11 @@ class QueueWorker {
       return true;
     const bool is_full =
         error.code() == ErrorCode::kQuotaExceeded || error.code() == ErrorCode::kNoSpace;
+    if (is_full && options_.outlasts_outages()) {
+      next_pause_ = pause_for_space_;
+      pause_for_space_ = std::min(2 * pause_for_space_, kMaxPauseForSpace);
+      return true;
+    }
     if (!is_full || size < kMinOversizedBytes) return false;
     oversized_jobs_.insert(job.inode());
     return oversized_jobs_.size() <= kMaxOversizedJobs;
@@ -387,6 +397,8 @@ class QueueWorker {
   bool are_results_jobs_ = false;
   std::set<uint64_t> oversized_jobs_;  // Since the last success.
   std::string history_;                // Of the current job, for its next attempt.
+  Duration pause_for_space_ = kWorkerPauseAfterError;
+  Duration next_pause_{};
   const GroupWitness witness_;
   TransactionCaller queue_;
   TransactionCaller owner_;   // Its directory has the queue and the results at or below it.
