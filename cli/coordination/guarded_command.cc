@@ -19,6 +19,7 @@
 
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/notification.h"
+#include "cli/coordination/leftovers.h"
 #include "common/await.h"
 #include "common/printable.h"
 

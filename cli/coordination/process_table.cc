@@ -67,4 +67,18 @@ std::multimap<pid_t, pid_t> ReadChildrenByParent() {
   return children;
 }
 
+std::vector<pid_t> ListDescendants(std::multimap<pid_t, pid_t> children, pid_t ancestor) {
+  std::vector<pid_t> descendants;
+  for (std::vector<pid_t> parents{ancestor}; !parents.empty();) {
+    const auto [first, last] = children.equal_range(parents.back());
+    parents.pop_back();
+    for (auto child = first; child != last; ++child) {
+      descendants.push_back(child->second);
+      parents.push_back(child->second);
+    }
+    children.erase(first, last);
+  }
+  return descendants;
+}
+
 }  // namespace cairn

@@ -2,16 +2,13 @@
 
 #include <fmt/format.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
-#include <filesystem>
 #include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "cli/coordination/process_table.h"
@@ -21,18 +18,7 @@ namespace cairn {
 namespace {
 
 std::vector<pid_t> ListOwnDescendants() {
-  std::vector<pid_t> descendants;
-  std::multimap<pid_t, pid_t> children = ReadChildrenByParent();
-  for (std::vector<pid_t> parents{::getpid()}; !parents.empty();) {
-    const auto [first, last] = children.equal_range(parents.back());
-    parents.pop_back();
-    for (auto child = first; child != last; ++child) {
-      descendants.push_back(child->second);
-      parents.push_back(child->second);
-    }
-    children.erase(first, last);
-  }
-  return descendants;
+  return ListDescendants(ReadChildrenByParent(), ::getpid());
 }
 
 // It walks the whole tree, because a process that hangs in a mount does not pass its children on.
@@ -49,58 +35,6 @@ bool MaskHasSignal(pid_t process, std::string_view field, int number) {
   uint64_t mask = 0;
   std::from_chars(status.data() + line + label.size(), status.data() + status.size(), mask, 16);
   return (mask >> (number - 1) & 1) != 0;
-}
-
-std::string ReadDescriptorTarget(pid_t process, int descriptor) {
-  std::error_code error;
-  const auto target = std::filesystem::read_symlink(
-      fmt::format("{}/fd/{}", ProcPathOf(process), descriptor), error);
-  return error == std::errc::permission_denied ? "/dev/unknown" : target.string();
-}
-
-bool IsShell(pid_t process) {
-  std::error_code error;
-  const auto program = std::filesystem::read_symlink(ProcPathOf(process) + "/exe", error);
-  return std::set<std::string>{"bash", "busybox", "dash", "ksh93", "zsh"}.contains(
-      program.filename());
-}
-
-// During `</dev/null`, a shell keeps its real input at a descriptor from 10 upwards.
-std::string FindInput(pid_t process) {
-  std::string input = ReadDescriptorTarget(process, STDIN_FILENO);
-  if (input != "/dev/null" || !IsShell(process)) return input;
-  for (int saved = 10; saved < 20; ++saved) {
-    std::string target = ReadDescriptorTarget(process, saved);
-    struct stat link{};  // Its mode tells which end of the pipe this is.
-    ::lstat(fmt::format("{}/fd/{}", ProcPathOf(process), saved).c_str(), &link);
-    if (target.starts_with("pipe:") && (link.st_mode & S_IRUSR) != 0) return target;
-  }
-  return ReadDescriptorTarget(process, STDIN_FILENO);  // The redirection may just have ended.
-}
-
-// During a redirection, a shell keeps its standard output under another number.
-bool HasAnyOpen(pid_t process, const std::set<std::string>& targets) {
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry(ProcPathOf(process) + "/fd", error), end;
-       !error && entry != end; entry.increment(error)) {
-    std::error_code closed;
-    if (targets.contains(std::filesystem::read_symlink(*entry, closed).string())) return true;
-  }
-  return false;
-}
-
-// Returns the pipe, and those that lead to it through descendants.
-std::set<std::string> FindPipesInto(int pipe) {
-  if (pipe < 0) return {};
-  std::set<std::string> pipes{ReadDescriptorTarget(::getpid(), pipe)};
-  const std::vector<pid_t> processes = ListOwnDescendants();
-  for (size_t known = 0; std::exchange(known, pipes.size()) < pipes.size();) {
-    for (const pid_t process : processes) {
-      const std::string source = ReadDescriptorTarget(process, STDIN_FILENO);
-      if (source.starts_with("pipe:") && HasAnyOpen(process, pipes)) pipes.insert(source);
-    }
-  }
-  return pipes;
 }
 
 }  // namespace
@@ -138,27 +72,6 @@ void EndAllDescendants() {
     KillDescendantsOnce();
     ::sigtimedwait(&child_signal, nullptr, &pause);
   }
-}
-
-Leftovers KillChildrenExceptFilters(int signal, int input, int result_pipe,
-                                    std::set<pid_t>& pipe_readers) {
-  const std::set<std::string> result_pipes = FindPipesInto(result_pipe);
-  const std::multimap<pid_t, pid_t> children = ReadChildrenByParent();
-  const auto [first, last] = children.equal_range(::getpid());
-  Leftovers found;
-  for (auto child = first; child != last; ++child) {
-    const std::string source = FindInput(child->second);
-    bool has_own_input = !source.starts_with("/dev/") && !source.starts_with("socket:") &&
-                         source != ReadDescriptorTarget(::getpid(), input);
-    if (has_own_input && source.starts_with("pipe:")) pipe_readers.insert(child->second);
-    has_own_input |= pipe_readers.contains(child->second);
-    const bool writes_result = HasAnyOpen(child->second, result_pipes);
-    const bool is_filter =
-        writes_result || (has_own_input && ::getsid(child->second) == ::getsid(0));
-    if (!is_filter) ::kill(child->second, signal);
-    ++(is_filter ? found.filters : found.killed);
-  }
-  return found;
 }
 
 int PendingStopSignal(pid_t process) {

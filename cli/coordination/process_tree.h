@@ -16,18 +16,6 @@ bool ReapChildren();
 // Kills them, and returns when the last one is gone.
 void EndAllDescendants();
 
-struct Leftovers {
-  int filters = 0;
-  int killed = 0;
-};
-
-// Kills the children, except those whose input is neither a device nor the command's `input`. Such
-// a filter, as in `tee >(gzip >out)`, ends by itself, and may have closed its input already. A
-// child whose output leads to `result_pipe` counts as one too. `pipe_readers` remembers filters
-// between calls, because they may redirect their input later.
-Leftovers KillChildrenExceptFilters(int signal, int input, int result_pipe,
-                                    std::set<pid_t>& pipe_readers);
-
 // Whether the parent and all descendants are stopped, as after Ctrl-Z.
 bool IsFamilyStopped();
 

@@ -57,6 +57,42 @@ def a_filter_finishes_before_its_job_is_done():
                 cmp late copy; rm copy""")
 
 
+def a_filter_is_recognized_by_any_pipe_that_it_reads():
+    slow = "sh -c 'sleep 2; cat >copy'"
+    fifo = "mkfifo $f; (exec 3<$f; sleep 2; cat <&3 >copy) & echo text >$f; rm $f"
+    scripts = [f"echo text | tee >(exec setsid {slow})",
+               f"echo text | tee >(exec cairn lock run inner -- {slow})",
+               "echo text | tee >(exec python3 -c 'import os, time; time.sleep(2);"
+               ' open("copy", "wb").write(os.read(3, 9))\' 3<&0 </dev/null)',
+               f"f=fifo; {fifo}", f"f=/dev/shm/cairn-test-$$; {fifo}",
+               f"f=/dev/shm/cairn-test-$$; mkfifo $f; {slow} <$f & echo text >$f; rm $f"]
+    with shared_host() as c:
+        for script in scripts:
+            (c.mount / "work").write_text(script)
+            script_as(c, ADA, "cairn lock run lock -- bash work; grep text copy; rm copy")
+        daemon = "import os, time; os.pipe(); print(flush=True); time.sleep(99)"
+        (c.mount / "work").write_text(f"read < <(exec setsid python3 -c '{daemon}' </dev/null)")
+        ended = script_as(c, ADA, "timeout 30 cairn lock run lock -- bash work")
+        assert "terminating" in ended.stderr
+
+
+def results_that_do_not_fit_do_not_end_a_service():
+    with shared_host() as c:
+        script_as(c, 0, "cairn queue create q --attempts 1; chmod 777 q; mkdir -m 777 r")
+        c.cairn("quota", "set", c.mount / "r", "--bytes", "64M")
+        c.cairn("quota", "set", "--user", BEN, "--bytes", "1M")
+        script_as(c, BEN, """touch r/a r/b r/c r/d r/e; for name in a b c d; do
+            cairn queue put q --name $name 2M; done; cairn queue put q --name e 1000K
+            head -c 512K /dev/urandom >r/own; sync r/own""")
+        script_as(c, ADA, "cairn queue put q --name good 1")
+        work = "exec cairn queue work q --results r -- xargs head /dev/urandom -c"
+        with started_as(c, 0, work) as worker:
+            wait_until(lambda: (c.mount / "r/good").exists() or worker.poll() is not None, 90,
+                       "the last job")
+            assert worker.poll() is None, worker.stderr.read()
+        assert script_as(c, 0, "cairn queue dead q").stdout.count("quota exceeded") == 5
+
+
 def waiting_commands_stop_and_end_at_once():
     with shared_host() as c:
         script_as(c, 0, "cairn queue create q; cairn queue put q x")
@@ -297,6 +333,8 @@ if __name__ == "__main__":
     main(a_program_below_a_shell_gets_one_signal_and_time_to_clean_up,
          waiting_commands_stop_and_end_at_once, a_removed_lock_file_gives_no_second_holder,
          a_filter_finishes_before_its_job_is_done, jobs_run_side_by_side_and_dead_letters_say_why,
+         a_filter_is_recognized_by_any_pipe_that_it_reads,
+         results_that_do_not_fit_do_not_end_a_service,
          a_result_is_whole_and_replaces_no_waiting_job,
          a_job_that_cannot_be_finished_does_not_end_its_worker,
          a_lock_outlasts_the_switch_of_a_link_to_its_directory,
