@@ -71,7 +71,6 @@ def a_loss_counts_however_the_file_has_become_output():
         f"{WRITE}; " + locked(f"mv out done; {pause}"),
         f"mkdir d; (cd d; {WRITE}); " + locked(f"mv d done; {pause}"),
         # The descriptor keeps the mount from syncing the moved file by itself.
-        f"{WRITE}; exec 3<out; " + locked(f"cairn txn --no-sync --rename out done; {pause}"),
         f"{WRITE}; exec 3<out; mkdir d; cairn txn --no-sync --rename out d/out; {pause}; "
         "cairn freeze d",
         f"{WRITE}; mkdir d; ln out d; rm out; {pause}; cairn txn --rename d done",
@@ -162,6 +161,22 @@ def a_job_syncs_a_moved_file_that_its_mount_may_not_read():
         c.resume("chunk", 1)
 
 
+def a_job_syncs_what_its_transactions_move():
+    with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _), \
+            contextlib.ExitStack() as stack:
+        script_as(c, ADA, "mkdir d tree; touch x; seq 9000 | tee d/a b c >tree/f", point)
+        # The readers keep the mount from syncing the files by itself.
+        for name in ("d/a", "b", "c", "tree/f"):
+            stack.enter_context(open(point / name))
+            (c.mount / name).read_bytes()
+        c.pause("chunk", 1)
+        for step in ("rename d/a done", "link b l", "exchange c x", "rename tree moved"):
+            script = f"cairn lock run lock{step[-1]} -- cairn txn --no-sync --{step}"
+            errors = refusal_of(c, ADA, script, point)
+            assert "not all writes" in errors, (step, errors)
+        c.resume("chunk", 1)
+
+
 def idle_children_do_not_keep_a_lock_whose_sync_has_timed_out():
     with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _), \
             contextlib.ExitStack() as stack:
@@ -207,5 +222,6 @@ if __name__ == "__main__":
          unreachable_files_hold_up_only_what_depends_on_them,
          moves_do_not_wait_for_unreachable_files,
          a_job_syncs_a_moved_file_that_its_mount_may_not_read,
+         a_job_syncs_what_its_transactions_move,
          idle_children_do_not_keep_a_lock_whose_sync_has_timed_out,
          a_published_file_is_synced_whatever_its_age_and_path)

@@ -90,7 +90,7 @@ def results_that_do_not_fit_do_not_end_a_service():
             wait_until(lambda: (c.mount / "r/good").exists() or worker.poll() is not None, 90,
                        "the last job")
             assert worker.poll() is None, worker.stderr.read()
-        assert script_as(c, 0, "cairn queue dead q").stdout.count("quota exceeded") == 5
+        assert script_as(c, 0, "cairn queue dead q").stdout.count("its limit is 1024 KiB") == 5
 
 
 def waiting_commands_stop_and_end_at_once():
