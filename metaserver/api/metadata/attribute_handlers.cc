@@ -22,7 +22,7 @@ void HandleGetAttributes(const HandlerParts& parts,
       Result<v1::EntryResponse> entry = parts.replies.LeasedEntry(call.session(), inode);
       if (entry && call.request().wants_sync_token())
         parts.tokens.AddSyncToken(call.session(), *entry);
-      call.Finish(std::move(entry));
+      call.Finish(entry);
     };
     return parts.leases.AskWriter(call.session(), inode, /*settle=*/true, reply);
   }
