@@ -59,8 +59,9 @@ Result<Entry> LookUpBelow(MountedFileSystem& files, Identity who, InodeId direct
 void NoteMovedBySteps(fuse_req_t request, const Identity& who, InodeId directory,
                       const v1::TransactRequest& transaction) {
   const auto note = [&](const std::string& path) {
-    ScopesOf(request).OnMoved(
-        CallingActor(), [&] { return LookUpBelow(FileSystemOf(request), who, directory, path); });
+    ScopesOf(request).OnMoved({KernelLink::CallingThread(), KernelLink::CallingUser()}, [&] {
+      return LookUpBelow(FileSystemOf(request), who, directory, path);
+    });
   };
   for (const v1::Step& step : transaction.steps()) {
     if (!step.source().empty()) note(step.source());

@@ -44,6 +44,7 @@ std::shared_ptr<const Lineage> ProcessLineages::Find(uint32_t thread) {
   for (uint32_t at = thread; at != 0 && processes.size() < kMaxLineageLength;) {
     if (const auto above = FindCached(at)) {
       processes.insert(processes.end(), above->processes.begin(), above->processes.end());
+      lineage->reapers.insert(lineage->reapers.end(), above->reapers.begin(), above->reapers.end());
       lineage->is_complete = above->is_complete;
       if (above->starters != nullptr) lineage->starters = FindContainerStarters();
       break;
@@ -53,6 +54,7 @@ std::shared_ptr<const Lineage> ProcessLineages::Find(uint32_t thread) {
     if (processes.empty()) lineage->group = ids->group;
     if (processes.empty()) lineage->cgroup = ids->cgroup;
     processes.push_back(ids->process);
+    if (ids->adopts_orphans || ids->process == 1) lineage->reapers.push_back(ids->process);
     if (ids->is_container_shim) lineage->starters = FindContainerStarters();
     at = ids->parent;
     lineage->is_complete = at == 0;

@@ -19,6 +19,7 @@ using ProcessReader = std::function<std::optional<ProcessIds>(uint32_t thread)>;
 
 struct Lineage {
   std::vector<uint32_t> processes;  // The thread's own, and its ancestors.
+  std::vector<uint32_t> reapers;    // Those of them that adopt orphans.
   uint32_t group = 0;
   std::string cgroup;
   bool is_complete = false;

@@ -34,6 +34,16 @@ std::vector<uint32_t> ListNumberedEntries(const std::string& directory, bool& co
   return numbers;
 }
 
+// The kernel does not show who has called PR_SET_CHILD_SUBREAPER. The last id of NSpid is 1 for the
+// first process of a container.
+bool IsInitOrSubreaper(const std::string& status) {
+  for (const char* name : {"systemd", "tini", "docker-init", "dumb-init", "catatonit", "conmon",
+                           "bwrap", "slurmstepd"}) {
+    if (status.starts_with(fmt::format("Name:\t{}\n", name))) return true;
+  }
+  return status.find("\t1\nNSpgid:") != std::string::npos;
+}
+
 }  // namespace
 
 // The name is the second field, and may itself contain spaces and parentheses (proc_pid_stat(5)).
@@ -61,7 +71,8 @@ std::optional<ProcessIds> ReadProcessIds(uint32_t thread) {
   const ProcessIds ids{.process = static_cast<uint32_t>(NumberIn(status, "Tgid", 10)),
                        .parent = static_cast<uint32_t>(NumberIn(status, "PPid", 10)),
                        .group = static_cast<uint32_t>(NumberIn(status, "NSpgid", 10)),
-                       .is_container_shim = status.starts_with("Name:\tcontainerd-shim")};
+                       .is_container_shim = status.starts_with("Name:\tcontainerd-shim"),
+                       .adopts_orphans = IsInitOrSubreaper(status)};
   return ids.process == 0 ? std::nullopt : std::optional(ids);
 }
 
@@ -71,8 +82,8 @@ std::optional<ProcessIds> ReadProcessIdsAndCgroup(uint32_t thread) {
   return ids;
 }
 
-std::vector<uint32_t> ListChildrenOfInit() {
-  std::istringstream numbers(ReadProcFile("/proc/1/task/1/children"));
+std::vector<uint32_t> ListChildrenOf(uint32_t process) {
+  std::istringstream numbers(ReadProcFile(fmt::format("/proc/{0}/task/{0}/children", process)));
   std::vector<uint32_t> children;
   for (uint32_t child = 0; numbers >> child;) children.push_back(child);
   return children;

@@ -19,6 +19,7 @@ struct ProcessIds {
   uint32_t group = 0;
   std::string cgroup{};
   bool is_container_shim = false;  // It is the parent of a container that a daemon has started.
+  bool adopts_orphans = false;     // It is process 1, or a program known to be a subreaper.
 };
 
 struct ProcessInfo {
@@ -31,8 +32,8 @@ struct ProcessInfo {
 std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread);
 std::optional<ProcessIds> ReadProcessIds(uint32_t thread);
 std::optional<ProcessIds> ReadProcessIdsAndCgroup(uint32_t thread);
-// Lists the children of process 1, which adopts orphans.
-std::vector<uint32_t> ListChildrenOfInit();
+// Lists the children of the process's first thread, which gets the orphans.
+std::vector<uint32_t> ListChildrenOf(uint32_t process);
 // Lists the running commands, such as `docker run`, that have a daemon start containers.
 std::vector<uint32_t> ListContainerClients();
 

@@ -1,6 +1,7 @@
 #include "fuse_client/write_scopes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace cairn::fuse {
@@ -66,9 +67,10 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
               .earlier = std::make_shared<EarlierOutputs>(files_, owner.uid, job)};
   if (!job.adopts_orphans) {
     scope.cgroup = lineage->cgroup;
-    scope.older_processes = ListChildrenOfInit();
-    scope.older_processes.insert(scope.older_processes.end(), lineage->processes.begin(),
-                                 lineage->processes.end());
+    scope.reapers = lineage->reapers;
+    scope.older_processes = lineage->processes;
+    for (const uint32_t reaper : scope.reapers)
+      std::ranges::copy(ListChildrenOf(reaper), std::back_inserter(scope.older_processes));
   }
   {
     const absl::MutexLock lock(&mu_);
@@ -82,14 +84,15 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
   for (const InodeId file : mapped) begun->second.files[file].last_write = ++writes_;
 }
 
-// An orphan has lost the leader of its process group as an ancestor, or is a new child of
-// process 1. The cgroup tells it from another service.
+// An orphan has lost the leader of its process group as an ancestor, or is a new child of a
+// reaper above the job. The cgroup tells it from another service.
 bool WriteScopes::Scope::MayHaveOrphaned(const Lineage& lineage) const {
   const std::vector<uint32_t>& chain = lineage.processes;
   if (job.adopts_orphans) return false;
   if (lineage.group == group && group != 0 && std::ranges::count(chain, group) == 0) return true;
-  return lineage.cgroup == cgroup && chain.size() >= 2 && chain.back() == 1 &&
-         std::ranges::count(older_processes, chain[chain.size() - 2]) == 0;
+  const auto reaper = std::ranges::find_first_of(chain, reapers);
+  return lineage.cgroup == cgroup && reaper != chain.begin() && reaper != chain.end() &&
+         std::ranges::count(older_processes, *std::prev(reaper)) == 0;
 }
 
 // A process whose ancestors cannot be seen counts for all scopes of its user. A hidden job of root

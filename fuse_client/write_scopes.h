@@ -116,8 +116,8 @@ class WriteScopes {
     std::shared_ptr<EarlierOutputs> earlier{};
     std::string cgroup{};
     BootTime began = SystemClock().Now();
-    std::vector<uint32_t>
-        older_processes{};  // Its ancestors, and the earlier children of process 1.
+    std::vector<uint32_t> reapers{};
+    std::vector<uint32_t> older_processes{};  // Its ancestors, and the reapers' earlier children.
 
     bool MayHaveOrphaned(const Lineage& lineage) const;
     bool Includes(const Lineage& lineage, uint32_t user) const;

@@ -80,7 +80,7 @@ Result<CoveredInodes> FindCoveredInodes(fuse_req_t /*request*/, const Identity& 
 
 void AllowInterrupt(fuse_req_t /*request*/) {}
 
-std::vector<uint32_t> ListChildrenOfInit() {
+std::vector<uint32_t> ListChildrenOf(uint32_t /*process*/) {
   return {};
 }
 
