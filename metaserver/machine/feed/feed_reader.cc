@@ -28,6 +28,7 @@ constexpr size_t kMostReplyBytes = 256u << 10;
 // Reading a byte of a block counts as one step, and looking at a directory as some more.
 constexpr size_t kMostReadSteps = 4u << 20;
 constexpr size_t kStepsPerDirectory = 32;
+constexpr size_t kMaxEntriesChecked = 4096;  // For their permissions, in one tree that arrives.
 constexpr int kMostKindsAsked = 32;
 constexpr size_t kBytesPerChange = 40;
 constexpr size_t kMostToldPathBytes = 64u << 10;
@@ -224,13 +225,43 @@ class FeedPage {
     change.set_kind(v1::CHANGE_ARRIVED);
     change.set_path(place->prefix + name);
     change.clear_from();
+    if (!event.is_complete() && !is_other && HasArrivedWithTree(change.path())) return false;
     const int told = response_.changes_size();
     AppendIntactParts(file, std::move(change), time);
     return response_.changes_size() > told;
   }
 
-  // Incomplete files arrive when they are repaired, and no later event would report the rest of
-  // their tree. A directory with too many entries for one reply arrives whole.
+  // `chmod -R` has an event for each entry, which a tree earlier in this reply already covers.
+  bool HasArrivedWithTree(const std::string& path) const {
+    for (size_t end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1)) {
+      if (arrivals_.contains(path.substr(0, end))) return true;
+    }
+    return false;
+  }
+
+  bool HasUnreadable(const v1::InodeRecord& top) {
+    if (IsRoot(request_.caller()) || !MayList(top)) return false;
+    std::vector<InodeId> directories{InodeId(top.attributes().inode())};
+    size_t left = kMaxEntriesChecked;
+    bool is_found = false;
+    const auto check = [&](std::string_view, const v1::DentryRecord& entry) {
+      steps_ += kStepsPerDirectory;
+      const auto inode = LoadInode(view_, InodeId(entry.inode())).value_or(v1::InodeRecord());
+      if (MayList(inode)) directories.emplace_back(entry.inode());
+      is_found = (IsDirectory(inode) || IsRegularFile(inode)) &&
+                 !MayRead(inode.attributes(), inode.attributes().size());
+      return --left > 0 && !is_found;
+    };
+    while (!directories.empty() && left > 0 && !is_found && steps_ < 2 * kMostReadSteps) {
+      const std::string prefix = schema::DentryPrefix(directories.back());
+      directories.pop_back();
+      (void)ScanRows<v1::DentryRecord>(view_, prefix, check).ok();
+    }
+    return is_found;
+  }
+
+  // Incomplete and unreadable files arrive when that is fixed, and no later event would report the
+  // rest of their tree. A directory with too many entries for one reply arrives whole.
   void AppendIntactParts(const v1::InodeRecord& top, v1::Change change, const v1::Time& time) {
     std::vector<std::pair<v1::InodeRecord, v1::Change>> pending{{top, std::move(change)}};
     for (size_t bytes = 0; !pending.empty();) {
@@ -243,7 +274,7 @@ class FeedPage {
         bytes += kBytesPerChange + parent.path().size() + entry.name().size();
         return bytes < kMostReplyBytes;
       };
-      if (HasIncomplete(view_, inode)) {
+      if (HasIncomplete(view_, inode) || HasUnreadable(inode)) {
         if (!MayList(inode)) continue;
         const Status listed =
             ScanRows<v1::DentryRecord>(view_, schema::DentryPrefix(InodeId(part.inode())), add);

@@ -157,8 +157,27 @@ def a_file_arrives_when_it_is_copied_again_after_a_full_disk():
         assert events("arrived") == [f"{c.mount}/f"]
 
 
+def only_the_readable_parts_of_a_tree_arrive_and_each_once():
+    with shared_host() as c:
+        def arrivals():
+            watch = "cairn watch in --cursor cursor --no-follow --only arrived --exec echo"
+            return sorted(script_as(c, BEN, watch).stdout.split())
+
+        script_as(c, ADA, "mkdir in; mkdir -p t/a t/b; echo | tee t/{a/f,b/f,b/secret}; "
+                          "chmod 600 t/b/secret; cairn sync .")
+        assert arrivals() == []
+        script_as(c, ADA, "mv t in; cairn sync .")
+        assert arrivals() == ["in/t/a", "in/t/b/f"]
+        script_as(c, ADA, "umask 077; mkdir -p in/u/d; echo >in/u/d/f; cairn sync .; "
+                          "chmod 755 in/u; cairn sync .")
+        assert arrivals() == []
+        script_as(c, ADA, "chmod -R a+rX in/u; cairn sync .")
+        assert arrivals() == ["in/u/d"]
+
+
 if __name__ == "__main__":
-    main(each_way_to_deliver_a_file_is_one_arrival,
+    main(only_the_readable_parts_of_a_tree_arrive_and_each_once,
+         each_way_to_deliver_a_file_is_one_arrival,
          a_lagging_mount_shows_a_file_when_its_event_comes,
          names_below_a_covering_mount_are_not_reported,
          an_arrival_has_a_path_that_its_watcher_can_use,
