@@ -7,9 +7,11 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <string_view>
 
+#include "absl/cleanup/cleanup.h"
 #include "cli/files/change_text.h"
 #include "cli/files/shell_scanner.h"
 
@@ -81,6 +83,36 @@ std::string ScriptWithPath(std::string script) {
   return ShellGuardDefinition() + script.insert(last.name_offset, "cairn_guard ");
 }
 
+// Returns the wait status. A termination signal is passed on, and ends this process only after the
+// child, so that a restarted watch does not overlap it.
+Result<int> RunShell(char* const* arguments) {
+  sigset_t held{};
+  sigset_t before{};
+  ::sigemptyset(&held);
+  for (const int number : {SIGTERM, SIGCHLD}) ::sigaddset(&held, number);
+  ::pthread_sigmask(SIG_BLOCK, &held, &before);
+  const absl::Cleanup restore = [&] { ::pthread_sigmask(SIG_SETMASK, &before, nullptr); };
+  posix_spawnattr_t attributes{};
+  ::posix_spawnattr_init(&attributes);
+  ::posix_spawnattr_setsigmask(&attributes, &before);
+  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+  pid_t child = 0;
+  const int error = ::posix_spawn(&child, "/bin/sh", nullptr, &attributes, arguments, environ);
+  ::posix_spawnattr_destroy(&attributes);
+  if (error != 0) return Fail(Status::FromErrno(error, "/bin/sh"));
+  const timespec recheck{.tv_sec = 1, .tv_nsec = 0};  // Another thread may take SIGCHLD.
+  bool is_terminated = false;
+  int status = 0;
+  for (pid_t ended = 0; (ended = ::waitpid(child, &status, WNOHANG)) != child;) {
+    if (ended < 0) return Fail(Status::FromErrno(errno, "cannot wait for the command"));
+    if (::sigtimedwait(&held, nullptr, &recheck) != SIGTERM) continue;
+    is_terminated = true;
+    ::kill(child, SIGTERM);
+  }
+  if (is_terminated) ::kill(::getpid(), SIGTERM);
+  return status;
+}
+
 }  // namespace
 
 Status RunForChange(const std::string& command, const v1::Change& change) {
@@ -98,13 +130,7 @@ Status RunForChange(const std::string& command, const v1::Change& change) {
                                    change.path()};
   std::array<char*, 6> arguments{};
   std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
-  pid_t child = 0;
-  const int error = ::posix_spawn(&child, "/bin/sh", nullptr, nullptr, arguments.data(), environ);
-  if (error != 0) return Status::FromErrno(error, "/bin/sh");
-  int status = 0;
-  while (::waitpid(child, &status, 0) < 0) {
-    if (errno != EINTR) return Status::FromErrno(errno, "cannot wait for the command");
-  }
+  ASSIGN_OR_RETURN(const int status, RunShell(arguments.data()));
   if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return OkStatus();
   return Status::Error(ErrorCode::kIoError, "the command failed with {} {} at revision {}, for {}",
                        WIFEXITED(status) ? "exit code" : "signal",
