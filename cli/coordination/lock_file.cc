@@ -4,6 +4,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -16,6 +17,24 @@
 #include "common/mount_request.h"
 
 namespace cairn {
+namespace {
+
+constexpr std::chrono::seconds kHolderStopsWithin(4);
+
+// A new directory may have replaced one that held the lock file, so this climbs past those.
+std::filesystem::path FindOlderAncestor(std::filesystem::path directory) {
+  for (struct statx own{}, above{};; directory = directory.parent_path()) {
+    const std::filesystem::path parent = directory.parent_path();
+    if (parent == directory || ::eaccess(parent.c_str(), R_OK) != 0 ||
+        ::statx(AT_FDCWD, directory.c_str(), 0, STATX_MNT_ID, &own) != 0 ||
+        ::statx(AT_FDCWD, parent.c_str(), 0, STATX_MNT_ID, &above) != 0 ||
+        own.stx_mnt_id != above.stx_mnt_id ||
+        SystemClock().WallNow().seconds - above.stx_mtime.tv_sec > kHolderStopsWithin.count())
+      return directory;
+  }
+}
+
+}  // namespace
 
 bool HasLeftPath(int file, const std::string& path) {
   struct stat named{};
@@ -35,7 +54,6 @@ bool HasRivalLockFile(int file, const std::string& path) {
 
 // Only the trash knows the names of removed files.
 void AwaitHolderOfRemovedFile(int file, const std::string& path) {
-  constexpr std::chrono::seconds kHolderStopsWithin(4);
   constexpr Duration kPoll = std::chrono::milliseconds(50);
   struct stat locked{};
   if (::fstat(file, &locked) != 0 ||
@@ -43,8 +61,15 @@ void AwaitHolderOfRemovedFile(int file, const std::string& path) {
     return;
   std::error_code error;
   const std::filesystem::path place = std::filesystem::canonical(path, error);
-  const Result<MountCaller> directory = MountCaller::OpenDirectory(place.parent_path().string());
+  const std::filesystem::path parent = place.parent_path();
+  if (::eaccess(parent.c_str(), R_OK) != 0 && errno == EACCES)
+    return std::this_thread::sleep_for(kHolderStopsWithin);  // Its trash is hidden too.
+  const std::filesystem::path base =
+      AreOwnMountsUnknown(parent) ? parent : FindOlderAncestor(parent);
+  const Result<MountCaller> directory = MountCaller::OpenDirectory(base.string());
   v1::ListTrashRequest request;
+  if (base != parent) request.set_below(parent.lexically_relative(base).string());
+  request.set_is_complete(base != parent);
   request.set_name(place.filename().string());
   for (const Deadline end = Deadline::After(kHolderStopsWithin); directory && !end.Passed();) {
     v1::ListTrashResponse removed;
