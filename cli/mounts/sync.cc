@@ -75,8 +75,11 @@ Result<ExitCode> WalkIncompleteFiles(const SyncVerbOptions& options, const Conso
                 Printable(options.path));
   }
   const Status synced = StatusOfSync(answer);
-  if (!synced.message().ends_with(kIncompleteAdvice)) RETURN_IF_ERROR(synced);
-  return IncompleteFileWalk(options, console).Run();
+  if (answer.unfinished != 0) return Fail(synced);
+  const ExitCode code = IncompleteFileWalk(options, console).Run();
+  if (synced.ok() || synced.message().ends_with(kIncompleteAdvice)) return code;
+  console.err << "cairn: " << synced.message() << "\n";  // These losses have no mark.
+  return ExitCodeOf(synced);
 }
 
 Result<ExitCode> SyncPathOnMount(const SyncVerbOptions& options, const Console& console) {
