@@ -1,8 +1,10 @@
 #include "cli/coordination/contents.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -67,6 +69,14 @@ Result<Descriptor> OpenSpoolFile() {
   if (!file.is_open()) file = Descriptor(::memfd_create("cairn", MFD_CLOEXEC));
   if (!file.is_open()) return Fail(Status::FromErrno(errno, "cannot create a temporary file"));
   return file;
+}
+
+Status CheckSpoolFile(int descriptor) {
+  struct statfs place{};
+  const bool is_remote = ::fstatfs(descriptor, &place) != 0 || place.f_type == FUSE_SUPER_MAGIC ||
+                         place.f_type == NFS_SUPER_MAGIC;
+  if (!is_remote || ::fdatasync(descriptor) == 0) return OkStatus();
+  return Status::FromErrno(errno, "cannot sync the temporary file in $TMPDIR");
 }
 
 StagedContents::~StagedContents() {

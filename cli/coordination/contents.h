@@ -21,8 +21,11 @@ Result<std::string> ReadAtMost(int descriptor, size_t most);
 Status ReadPieces(int descriptor, const std::function<Status(std::string_view)>& take);
 Status WriteWhole(int descriptor, std::string_view bytes);
 
-// Returns a file without a name, which is on this host.
+// Returns a file without a name in $TMPDIR.
 Result<Descriptor> OpenSpoolFile();
+// Call it before reading the file back. Only a sync shows whether a network file system has lost
+// some of its bytes.
+Status CheckSpoolFile(int descriptor);
 
 // It gives a put its contents. What does not fit into the step goes into a hidden file beside the
 // step's path, which is removed with this object unless the put has moved it.

@@ -43,6 +43,7 @@ Result<Descriptor> CopyLargeFile(int directory, const std::string& path, uint64_
   ASSIGN_OR_RETURN(Descriptor copy, OpenSpoolFile());
   RETURN_IF_ERROR(ReadPieces(
       file.get(), [&](std::string_view piece) { return WriteWhole(copy.get(), piece); }));
+  RETURN_IF_ERROR(CheckSpoolFile(copy.get()));
   ::lseek(copy.get(), 0, SEEK_SET);
   return copy;
 }

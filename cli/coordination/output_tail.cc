@@ -41,6 +41,7 @@ Status OutputTail::Open(int result) {
     if (::pipe2(ends.data(), O_CLOEXEC) != 0) return Status::FromErrno(errno, "pipe");
     stream.reader = Descriptor(ends[0]);
     stream.writer = Descriptor(ends[1]);
+    ::fchmod(ends[1], 0622);  // A command that changes its user can still open /dev/stdout.
   }
   finished_ = Descriptor(::eventfd(0, EFD_CLOEXEC));
   return finished_.is_open() ? OkStatus() : Status::FromErrno(errno, "eventfd");

@@ -4,7 +4,6 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -16,6 +15,7 @@
 #include "cli/coordination/job_failure.h"
 #include "cli/coordination/transaction_caller.h"
 #include "cli/coordination/transaction_text.h"
+#include "cli/coordination/worker_backoff.h"
 #include "cli/coordination/worker_pool.h"
 #include "cli/files/mount_sync.h"
 #include "cli/verb.h"
@@ -31,7 +31,6 @@ constexpr uint64_t kJobsVisibleToWorker = 4096;  // As in FindJobFor().
 constexpr size_t kMaxNumberedNameBytes = 234;    // A dot and 20 digits follow.
 constexpr uint64_t kMinOversizedBytes = 1U << 20;
 constexpr size_t kMaxOversizedJobs = 3;
-constexpr Duration kMaxPauseForSpace = std::chrono::seconds(60);
 constexpr uint32_t kIdleWorkerWaitMs = 15'000;
 // Another worker may take the delayed job that this one waits for, and nothing tells of that.
 constexpr uint32_t kLastJobsWaitMs = 1000;
@@ -47,6 +46,7 @@ struct WorkOptions {
   bool until_empty = false;
   bool no_sync = false;
   bool sync_mount = false;
+  bool graceful = false;
   bool json = false;
   uint32_t jobs = 1;
 
@@ -101,7 +101,7 @@ class QueueWorker {
 
   // Returns an exit code if the worker is to end.
   Result<std::optional<ExitCode>> TakeAndWork() {
-    std::this_thread::sleep_for(std::exchange(next_pause_, Duration::zero()));
+    backoff_.Wait([&] { return AreOthersWorking(); });
     v1::Step take = StepAt(v1::Step::TAKE, queue_prefix_);
     take.set_seconds(timeout_seconds_);
     ASSIGN_OR_RETURN(const v1::StepResult job, owner_.Run(take));
@@ -117,6 +117,7 @@ class QueueWorker {
       RecordFailure(job, {ExitCodeOf(ended.error()), ended.error().message()});
     ASSIGN_OR_RETURN(const JobAttempt attempt, ended);
     Tell(job, attempt);
+    attempt.failure.empty() ? backoff_.OnSuccess() : backoff_.OnFailure();
     if (!attempt.failure.empty()) RETURN_IF_ERROR(Release(job, attempt));
     return attempt.is_last || options_.once ? std::optional(attempt.code) : std::nullopt;
   }
@@ -124,6 +125,11 @@ class QueueWorker {
   bool is_asked_to_end() const { return is_asked_to_end_; }
 
  private:
+  bool AreOthersWorking() const {
+    const Result<v1::QueueStatus> queue = queue_.FetchQueue();
+    return queue && queue->taken() > 0 && queue->ready() + queue->delayed() > 0;
+  }
+
   // Returns false if the worker is to end at an empty queue, and this one is empty.
   Result<bool> AwaitJob() {
     for (uint32_t wait_ms = 0;;) {
@@ -148,7 +154,9 @@ class QueueWorker {
         console_.err << fmt::format("cairn: skipping {} that this user may not read or remove\n",
                                     CountText(queue->ready(), "job"));
       }
-      if (options_.until_empty && queue->delayed() == 0) return false;
+      // A job that `cp` has just closed on another host still counts as being written.
+      const bool may_come = queue->delayed() > 0 || (queue->writing() > 0 && wait_ms == 0);
+      if (options_.until_empty && !may_come) return false;
       wait_ms = options_.until_empty ? kLastJobsWaitMs : kIdleWorkerWaitMs;
     }
   }
@@ -208,8 +216,13 @@ class QueueWorker {
                        is_asked_to_end_ || end.start_error != 0, tail.text()};
     if (end.cause != CommandEnd::Cause::kExited) {
       attempt.code = ExitCode::kLockLost;
+    } else if (end.exit_code == 0 && end.stop_signal != 0 && !options_.graceful) {
+      attempt.failure =
+          "the command was interrupted, so its exit code 0 is not trusted (see --graceful)";
     } else if (end.exit_code == 0) {
       ASSIGN_OR_RETURN(attempt.failure, SyncOutput(scope, command, signals));
+      if (attempt.failure.empty() && output.is_open())
+        attempt.failure = CheckSpoolFile(output.get()).message();
       if (attempt.failure.empty())
         return Finish(job, output, AcknowledgeThroughOutage(job, output, command, signals),
                       attempt);
@@ -233,7 +246,6 @@ class QueueWorker {
     attempt.is_last |= is_asked_to_end_;
     if (is_done == true) {
       oversized_jobs_.clear();
-      pause_for_space_ = kWorkerPauseAfterError;
       return attempt;
     }
     if (!is_done && !IsFaultOfJob(job, is_done.error()) &&
@@ -274,8 +286,7 @@ class QueueWorker {
     const bool is_full =
         error.code() == ErrorCode::kQuotaExceeded || error.code() == ErrorCode::kNoSpace;
     if (is_full && options_.outlasts_outages()) {
-      next_pause_ = pause_for_space_;
-      pause_for_space_ = std::min(2 * pause_for_space_, kMaxPauseForSpace);
+      backoff_.OnShortage();
       return true;
     }
     if (!is_full || size < kMinOversizedBytes) return false;
@@ -397,8 +408,7 @@ class QueueWorker {
   bool are_results_jobs_ = false;
   std::set<uint64_t> oversized_jobs_;  // Since the last success.
   std::string history_;                // Of the current job, for its next attempt.
-  Duration pause_for_space_ = kWorkerPauseAfterError;
-  Duration next_pause_{};
+  WorkerBackoff backoff_;
   const GroupWitness witness_;
   TransactionCaller queue_;
   TransactionCaller owner_;   // Its directory has the queue and the results at or below it.
@@ -463,6 +473,8 @@ void AddQueueWorkVerb(CLI::App& queue, Action& chosen) {
   verb.add_flag("--sync-mount", options->sync_mount,
                 "Also sync other processes' writes, such as a daemon's")
       ->excludes("--no-sync");
+  verb.add_flag("--graceful", options->graceful,
+                "Trust exit code 0 after a termination signal: the command finishes its job first");
   verb.add_option("-j,--jobs", options->jobs, "Run up to this many jobs at once")
       ->check(CLI::Range(1, kMaxParallelJobs))
       ->excludes("--once");

@@ -4,7 +4,7 @@ import contextlib
 import os
 import signal
 
-from harness import main
+from harness import main, wait_until
 from mounts.accepted_writes_test import extra_mount
 from recovery.power_cut_test import booted_machine
 from users.incomplete_files_test import ARRIVALS, host_beside_servers
@@ -84,6 +84,36 @@ with cairn.durable("."): os.system("setsid -f sh -c \\"seq 50000 >out\\" | cat")
         script_as(c, ADA, "cairn sync .; seq 50000 | cmp out", point)
 
 
+def a_python_block_covers_orphans_that_a_subreaper_adopts():
+    as_tini = """python3 -c 'import ctypes, subprocess, sys
+prctl = ctypes.CDLL(None).prctl
+prctl(36, 1, 0, 0, 0), prctl(15, b"tini", 0, 0, 0)  # PR_SET_CHILD_SUBREAPER, PR_SET_NAME
+exit(subprocess.call(sys.argv[1:]))'"""
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, as_tini + """ python3 -c 'import cairn, os
+with cairn.durable("."): os.system("setsid -f sh -c \\"sleep 1; seq 50000 >out\\" | cat")'""",
+                  point)
+        cut_power()
+        script_as(c, ADA, "cairn sync .; seq 50000 | cmp out", point)
+
+
+def a_result_is_not_committed_from_a_spool_file_that_lost_writes():
+    work = "seq 1000000; echo >&2; until [ -e go ]; do sleep 0.1; done"
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, "mkdir tmp; cairn queue create q; cairn queue put q --name job x", point)
+        worker = f"TMPDIR=tmp cairn queue work q --no-sync --once --results . -- sh -c '{work}'"
+        with started_as(c, ADA, worker, point) as job:
+            job.stderr.readline()
+            wait_until(lambda: sum(path.stat().st_size for path in c.chunk_files(1)) > 6 << 20, 30,
+                       "the servers to have the spooled bytes")
+            cut_power()
+            script_as(c, ADA, "touch go", point)
+            if job.wait(120) == 0:
+                script_as(c, ADA, "seq 1000000 | cmp job")
+            else:
+                assert (point / "q/job").exists()
+
+
 def a_job_syncs_both_sides_of_an_exchange():
     exchange = 'import ctypes; exit(ctypes.CDLL(None).renameat2(-100, b"live", -100, b"new", 2))'
     with host_beside_servers() as (c, point, cut_power):
@@ -126,6 +156,8 @@ if __name__ == "__main__":
          snapshots_and_the_trash_hide_no_loss,
          a_crash_under_a_lock_marks_the_output_but_no_database,
          a_python_block_covers_orphans_in_a_new_session,
+         a_python_block_covers_orphans_that_a_subreaper_adopts,
+         a_result_is_not_committed_from_a_spool_file_that_lost_writes,
          a_job_syncs_both_sides_of_an_exchange,
          an_outage_costs_a_large_result_no_attempt,
          the_output_of_a_job_arrives_although_its_host_crashes_right_after)

@@ -93,6 +93,62 @@ def results_that_do_not_fit_do_not_end_a_service():
         assert script_as(c, 0, "cairn queue dead q").stdout.count("its limit is 1024 KiB") == 5
 
 
+def an_interrupted_command_is_trusted_only_if_it_is_declared_graceful():
+    work = 'trap "exit 0" TERM HUP; echo >&2; read <>fifo'
+    with shared_host() as c:
+        script_as(c, ADA, "mkfifo fifo; cairn queue create q --delay 0s; cairn queue put q x")
+        for option, number in (("", signal.SIGTERM), ("-j 2", signal.SIGHUP),
+                               ("--graceful", signal.SIGTERM)):
+            with started_as(c, ADA, f"exec cairn queue work q {option} -- bash -c '{work}'") as job:
+                assert job.stderr.readline() == "\n"
+                os.killpg(job.pid, number)
+                job.wait(30)
+            assert len(os.listdir(c.mount / "q")) == (option != "--graceful"), option
+
+
+def a_failing_worker_leaves_the_jobs_to_a_healthy_one():
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q --delay 0s; chmod 777 q; "
+                          "seq 40 | cairn queue put q --lines")
+        with started_as(c, ADA, "exec cairn queue work q -- sh -c 'echo; exec sleep 99'") as good:
+            good.stdout.readline()
+            failed = refusal_of(c, BEN, "timeout 5 cairn queue work q -- false").count("attempt")
+            assert 3 <= failed <= 7, failed
+        script_as(c, BEN, "timeout 100 cairn queue work q --until-empty -- false")
+
+
+def a_command_that_changes_its_user_can_open_its_output():
+    with shared_host() as c:
+        script_as(c, 0, f"""cairn queue create q; cairn queue put q --name job x
+            cairn queue work q --once --results . -- setpriv --reuid={ADA} \
+                sh -c 'echo text >/dev/stdout'; grep text job""")
+
+
+def a_terminated_watch_ends_after_its_command():
+    work = 'trap "sleep 1; : >cleaned; exit 0" TERM; echo; while :; do sleep 0.1; done'
+    with shared_host() as c:
+        watch = "cairn watch in --cursor cursor --only created"
+        script_as(c, ADA, f"mkdir in; {watch} --no-follow; touch in/file")
+        with started_as(c, ADA, f"exec {watch} --exec '{work}'") as watcher:
+            watcher.stdout.readline()
+            watcher.terminate()
+            assert watcher.wait(20) == -signal.SIGTERM and (c.mount / "cleaned").exists()
+        assert "in/file" in script_as(c, ADA, f"{watch} --no-follow").stdout
+
+
+def a_removed_or_hidden_directory_gives_no_second_holder():
+    hold = "exec cairn lock run a/b/lock -- sh -c 'echo $$; exec cat'"
+    with shared_host(mounts=2) as c:
+        for mode, removal in (("777", "rm -r a; mkdir -pm 777 a/b"), ("733", "rm a/b/lock")):
+            script_as(c, ADA, f"rm -rf a; mkdir -pm {mode} a/b")
+            with started_as(c, ADA, hold) as first:
+                program = int(first.stdout.readline())
+                script_as(c, ADA, removal)
+                script_as(c, BEN, f"cairn lock run a/b/lock -- test ! -e /proc/{program}",
+                          c.mounts[1])
+                assert first.wait(20) == 11
+
+
 def waiting_commands_stop_and_end_at_once():
     with shared_host() as c:
         script_as(c, 0, "cairn queue create q; cairn queue put q x")
@@ -335,6 +391,11 @@ if __name__ == "__main__":
          a_filter_finishes_before_its_job_is_done, jobs_run_side_by_side_and_dead_letters_say_why,
          a_filter_is_recognized_by_any_pipe_that_it_reads,
          results_that_do_not_fit_do_not_end_a_service,
+         an_interrupted_command_is_trusted_only_if_it_is_declared_graceful,
+         a_failing_worker_leaves_the_jobs_to_a_healthy_one,
+         a_command_that_changes_its_user_can_open_its_output,
+         a_terminated_watch_ends_after_its_command,
+         a_removed_or_hidden_directory_gives_no_second_holder,
          a_result_is_whole_and_replaces_no_waiting_job,
          a_job_that_cannot_be_finished_does_not_end_its_worker,
          a_lock_outlasts_the_switch_of_a_link_to_its_directory,
