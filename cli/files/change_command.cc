@@ -78,6 +78,9 @@ std::string ScriptWithPath(std::string script) {
   const std::string program = last.name.substr(last.name.rfind('/') + 1);
   const bool is_shell = program == "sh" || program == "bash" || program == "dash";
   if (is_shell && last.is_terminated && !last.has_arguments) return script;
+  // As in `make | tee log` or `...; rm -f stamp`, these would destroy the file along with their
+  // own.
+  if ((program == "tee" || program == "rm") && last.has_operands) return script;
   script.insert(last.end_offset, R"( "$@")");
   if (!NeedsShellGuard(last.name)) return script;
   return ShellGuardDefinition() + script.insert(last.name_offset, "cairn_guard ");
@@ -86,6 +89,7 @@ std::string ScriptWithPath(std::string script) {
 // Returns the wait status. A termination signal is passed on, and ends this process only after the
 // child, so that a restarted watch does not overlap it.
 Result<int> RunShell(char* const* arguments) {
+  std::signal(SIGCHLD, SIG_DFL);  // An inherited SIG_IGN would discard the exit code.
   sigset_t held{};
   sigset_t before{};
   ::sigemptyset(&held);

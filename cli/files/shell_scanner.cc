@@ -187,6 +187,7 @@ class ShellScanner {
     if (is_number && NextIsOneOf("<>")) return;
     if (!list.last.name.empty()) {
       list.last.has_arguments = true;
+      list.last.has_operands |= !word.starts_with('-');
       list.last.takes_path_variable |= IsPathVariable(word);
       return;
     }

@@ -15,6 +15,7 @@ struct FinalCommand {
   // The offset after the last word or redirection.
   size_t end_offset = 0;
   bool has_arguments = false;
+  bool has_operands = false;  // Arguments other than options.
   // It ends with a redirection operator that lacks its file, as in `wc -l <`.
   bool has_open_redirection = false;
   // It is followed by `;`, `&` or a newline.

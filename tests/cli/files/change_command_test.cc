@@ -94,6 +94,14 @@ TEST_F(ChangeCommandTest, ACommandThatPassesThePathGetsNoSecondCopy) {
   EXPECT_EQ(LoadFile(PosixFiles(), path_).value_or(""), "#!/bin/sh\n: >ran\n");
 }
 
+TEST_F(ChangeCommandTest, ACommandThatOverwritesOrRemovesItsOwnFileSparesTheChangedOne) {
+  ExpectNotes("echo built 2>&1 | tee -a notes", "built\n");
+  ExpectNotes(R"(./note "$CAIRN_PATH" && /bin/rm -f stamp)", noted_);
+  EXPECT_EQ(LoadFile(PosixFiles(), path_).value_or(""), "#!/bin/sh\n: >ran\n");
+  ExpectNotes(R"(./note "$CAIRN_PATH" && rm -f)", noted_);
+  EXPECT_FALSE(std::filesystem::exists(path_));
+}
+
 TEST_F(ChangeCommandTest, ACommandThatOnlyTestsOrLogsThePathStillGetsIt) {
   for (const char* command :
        {R"([ -s "$1" ] && ./note)", R"(test ! -s "$1" || ./note)", R"(f() { ./note "$1"; }; f)",
