@@ -65,11 +65,11 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
               .start = {{}, files_.LastLoss(), includes_all},
               .job = job,
               .earlier = std::make_shared<EarlierOutputs>(files_, owner.uid, job)};
+  scope.owner = lineage;
   if (!job.adopts_orphans) {
     scope.cgroup = lineage->cgroup;
-    scope.reapers = lineage->reapers;
     scope.older_processes = lineage->processes;
-    for (const uint32_t reaper : scope.reapers)
+    for (const uint32_t reaper : lineage->reapers)
       std::ranges::copy(ListChildrenOf(reaper), std::back_inserter(scope.older_processes));
   }
   {
@@ -90,7 +90,7 @@ bool WriteScopes::Scope::MayHaveOrphaned(const Lineage& lineage) const {
   const std::vector<uint32_t>& chain = lineage.processes;
   if (job.adopts_orphans) return false;
   if (lineage.group == group && group != 0 && std::ranges::count(chain, group) == 0) return true;
-  const auto reaper = std::ranges::find_first_of(chain, reapers);
+  const auto reaper = std::ranges::find_first_of(chain, owner->reapers);
   return lineage.cgroup == cgroup && reaper != chain.begin() && reaper != chain.end() &&
          std::ranges::count(older_processes, *std::prev(reaper)) == 0;
 }

@@ -116,11 +116,13 @@ class WriteScopes {
     std::shared_ptr<EarlierOutputs> earlier{};
     std::string cgroup{};
     BootTime began = SystemClock().Now();
-    std::vector<uint32_t> reapers{};
+    std::shared_ptr<const Lineage> owner{};
     std::vector<uint32_t> older_processes{};  // Its ancestors, and the reapers' earlier children.
 
     bool MayHaveOrphaned(const Lineage& lineage) const;
     bool Includes(const Lineage& lineage, uint32_t user) const;
+    bool IsQueueJob() const;
+    bool EnclosesJob(const Scope& other) const;
     WrittenFiles Collect() const;
     bool IsDerived(InodeId file, const Output& output) const;
     void OnModified(InodeId file);
@@ -137,6 +139,7 @@ class WriteScopes {
   std::string CompleteHistory(uint32_t uid, const JobDescription& job) ABSL_LOCKS_EXCLUDED(mu_);
   void ForgetSettled(uint64_t handle);
   std::vector<uint64_t> FindScopesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
+  std::vector<uint64_t> FindScopesOfReader(Actor reader) ABSL_LOCKS_EXCLUDED(mu_);
   std::vector<std::shared_ptr<EarlierOutputs>> FindRetriesOf(Actor actor, bool or_first = false)
       ABSL_LOCKS_EXCLUDED(mu_);
   void OnLossUsed(uint64_t handle, const Result<LostFiles>& lost, bool was_read)

@@ -18,6 +18,35 @@ std::vector<uint64_t> WriteScopes::FindScopesOf(Actor actor) {
   return handles;
 }
 
+// A queue's job answers for its own inputs. Otherwise one bad job would taint all later ones of a
+// worker that runs under a lock. The threads of one process cannot be told apart.
+std::vector<uint64_t> WriteScopes::FindScopesOfReader(Actor reader) {
+  const std::vector<uint64_t> all = FindScopesOf(reader);
+  std::vector<uint64_t> innermost;
+  const absl::MutexLock lock(&mu_);
+  for (const uint64_t handle : all) {
+    const auto outer = scopes_.find(handle);
+    const auto is_job_inside = [&](uint64_t other) {
+      const auto inner = scopes_.find(other);
+      return inner != scopes_.end() && outer->second.EnclosesJob(inner->second);
+    };
+    if (outer != scopes_.end() && std::ranges::none_of(all, is_job_inside))
+      innermost.push_back(handle);
+  }
+  return innermost;
+}
+
+// Only the id of a queue's job is the inode of its subject. That of a Python block has the top bit.
+bool WriteScopes::Scope::IsQueueJob() const {
+  return process != 0 && job.id != 0 && job.id == job.subject.value && job.id >> 63 == 0;
+}
+
+bool WriteScopes::Scope::EnclosesJob(const Scope& other) const {
+  if (!other.IsQueueJob() || other.began <= began) return false;
+  if (process == other.process) return !IsQueueJob();
+  return std::ranges::count(other.owner->processes, process) > 0;
+}
+
 std::vector<std::shared_ptr<EarlierOutputs>> WriteScopes::FindRetriesOf(Actor actor,
                                                                         bool or_first) {
   if (!(or_first ? has_scopes_ : has_retries_)) return {};
@@ -55,7 +84,7 @@ void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::Fi
     }
   }
   if (last_earlier_losses.empty()) return;
-  const std::vector<uint64_t> own = FindScopesOf(reader);
+  const std::vector<uint64_t> own = FindScopesOfReader(reader);
   for (const auto& [handle, last_earlier_loss] : last_earlier_losses) {
     const Result<LostFiles> lost = files_.CheckReadBack(range, is_copy, last_earlier_loss);
     // Another reader may remove the file next. Its check has put any loss into the log.
@@ -65,7 +94,7 @@ void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::Fi
 
 void WriteScopes::OnCloned(Actor caller, absl::FunctionRef<Result<LostFiles>()> check) {
   if (!has_scopes_) return;
-  for (const uint64_t handle : FindScopesOf(caller))
+  for (const uint64_t handle : FindScopesOfReader(caller))
     OnLossUsed(handle, check(), /*was_read=*/false);
 }
 
@@ -128,7 +157,7 @@ void WriteScopes::OnClosedInput(Actor reader, InodeId file, Moment opened, bool 
 void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened, bool was_read) {
   constexpr size_t kMaxIncompleteInputs = 4096;
   if (!has_scopes_) return;
-  const std::vector<uint64_t> handles = FindScopesOf(reader);
+  const std::vector<uint64_t> handles = FindScopesOfReader(reader);
   const std::string path = files_.DescribePath(file);
   const absl::MutexLock lock(&mu_);
   for (auto& [handle, scope] : scopes_) {
