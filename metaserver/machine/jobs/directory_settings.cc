@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "common/printable.h"
 #include "metaserver/machine/jobs/inode_copier.h"
 #include "metaserver/machine/jobs/lock_files.h"
@@ -89,6 +90,11 @@ Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(
     const ReadView& view, InodeId top, const v1::TreeJobOrder& order) {
   ASSIGN_OR_RETURN(const auto all, FindAllWithSettings(view, order, /*with_copyable=*/true));
   return FindPathsFrom(view, top, all);
+}
+
+void FlagIfQueue(const SourceEntry& source, const v1::StateRecord& state, v1::InodeRecord& copy) {
+  if (source.queue && state.cluster_version() >= kSharedHostsClusterVersion)
+    copy.mutable_attributes()->set_is_queue(true);
 }
 
 void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTransaction& txn) {

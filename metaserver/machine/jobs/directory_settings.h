@@ -16,6 +16,8 @@ Result<std::map<InodeId, std::set<InodeId>>> FindDirectoriesWithSettings(
 
 // Gives a new, empty directory the quota and the queue of its source.
 void RestoreSettings(const SourceEntry& source, InodeId directory, MetadataTransaction& txn);
+// The flag tells mounts to sync the files that become jobs there.
+void FlagIfQueue(const SourceEntry& source, const v1::StateRecord& state, v1::InodeRecord& copy);
 
 // Does the same for a directory that was created again, and receives the source's entries. Its own
 // settings win, and it becomes a queue only if it is empty.

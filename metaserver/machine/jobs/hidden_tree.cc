@@ -130,6 +130,7 @@ class TreeGrowth {
     const InodeId id(copy.attributes().inode());
     if (replaced_ != InodeId() && IsDirectory(copy)) KeepPolicies(txn_, replaced_, entry, copy);
     HoldOnlyName(txn_.state(), directory, entry.name, copy);
+    FlagIfQueue(entry, txn_.state(), copy);
     txn_.AddInode(copy);
     txn_.AddEntry(directory, entry.name, id, copy.attributes().mode());
     EndHiddenChange(now_, txn_);
@@ -274,6 +275,7 @@ Status BeginHiddenTree(const SourceEntry& top, const InodeCopier& copier, const 
   ASSIGN_OR_RETURN(v1::InodeRecord copy, copier.Copy(top, txn));
   const bool is_merge =
       job.order().name().empty() && job.order().has_trash() && job.order().relinks();
+  if (!job.order().name().empty()) FlagIfQueue(top, txn.state(), copy);
   v1::InodeRecord stored = copy;
   if (is_merge) {  // Only its entries will appear, so it must not count for its owner's quotas.
     stored.mutable_attributes()->set_uid(0);

@@ -48,7 +48,7 @@ void SetJobTimeout(TransactionRun& run, const v1::Step& step, InodeId inode, v1:
   SetJob(inode, std::move(job), run.command().time(), run.txn());
 }
 
-// A queue that is older than the flag, or was restored, gets it at its first take.
+// A queue that is older than the flag, or was merged by a restore, gets it at its first take.
 void ShowAsQueue(TransactionRun& run, v1::InodeRecord directory) {
   if (directory.attributes().is_queue() ||
       run.txn().state().cluster_version() < kSharedHostsClusterVersion)
