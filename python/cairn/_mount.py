@@ -101,6 +101,14 @@ class Directory:
                     self._open_unreadable(refusal)
             return self._descriptor
 
+    def current_path(self) -> str:
+        """Returns a path that leads to the open directory, even if that was renamed."""
+        descriptor = self.fileno()
+        with contextlib.suppress(OSError):
+            if os.path.samestat(os.stat(self.path), os.fstat(descriptor)):
+                return self.path
+        return f"/proc/self/fd/{descriptor}"
+
     def ioctl_fileno(self) -> int:
         descriptor = self.fileno()
         return self._carrier if self._carrier >= 0 else descriptor

@@ -145,7 +145,7 @@ class Transaction:
         # A name that survives a power cut must not stand for bytes that did not.
         for source in {path for step in steps if self._syncs
                        for path in _sources_of(step, self._directory.fileno())}:
-            sync_at_or_below(os.path.join(self._directory.path, os.fsdecode(source)))
+            sync_at_or_below(os.path.join(self._directory.current_path(), os.fsdecode(source)))
         with contextlib.ExitStack() as staged:
             for number, step in enumerate(steps):
                 if step["kind"] == STEP_KINDS["PUT"] and len(step["data"]) > MOST_STEP_BYTES:
