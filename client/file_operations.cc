@@ -58,6 +58,14 @@ bool NeedsWriterToFlush(FileState& file, ByteRange bytes) {
   return unconfirmed && (bytes.end == 0 || bytes.end > *unconfirmed);
 }
 
+// The mount knows only one name of a file with several links.
+bool MayBeJob(const MountParts& mount, InodeId inode) {
+  if (mount.session.names().IsJob(inode)) return true;
+  const std::optional<v1::Attributes> known = mount.cache.FindAttributes(inode);
+  return known && known->links() > 1 &&
+         mount.session.cluster_version() >= kSharedHostsClusterVersion;
+}
+
 }  // namespace
 
 // ---- Opening ----
@@ -120,7 +128,7 @@ Result<FileOperations::Opened> FileOperations::Open(const Identity& who, InodeId
   const SessionId current = changes ? metadata.admitted_under() : mount_.session.Current();
   const bool will_write =
       (flags & O_TRUNC) != 0 || (flags & (O_ACCMODE | O_APPEND)) == (O_WRONLY | O_APPEND);
-  if (!Writes(flags) || !will_write || !mount_.session.names().IsJob(inode))
+  if (!Writes(flags) || !will_write || !MayBeJob(mount_, inode))
     return OpenThrough(metadata, current, who, inode, flags);
 
   // The intent comes first, or a worker could finish the emptied job before its first new byte.

@@ -20,10 +20,14 @@ bool MovedFileSearch::HasMoved(InodeId inode) {
   const auto [parent, name] = names_.OnlyPlaceOf(inode);
   if (parent == InodeId() || is_unanswered_) return true;
   if (private_.contains(parent)) return false;
-  const Result<Entry> now = files_.Lookup(who_, parent, name);
+  Result<Entry> now = files_.Lookup(who_, parent, name);
   if (!now && now.error().code() == ErrorCode::kAccessDenied) {
-    private_.insert(parent);
-    return false;
+    now = files_.Lookup({0, 0, {}}, parent, name);  // Its owner may have moved it out.
+    const ErrorCode code = internal::StatusOf(now).code();
+    if (code == ErrorCode::kAccessDenied || code == ErrorCode::kPermission) {
+      private_.insert(parent);
+      return false;
+    }
   }
   is_unanswered_ = !now && IsTransient(now.error().code());
   return has_moved_[inode] = !now || now->attributes.st_ino != inode.value ||

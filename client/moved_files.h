@@ -31,7 +31,7 @@ class MovedFileSearch {
   KnownNames& names_;
   const Identity& who_;
   absl::flat_hash_map<InodeId, bool> has_moved_{{kRootInode, false}};
-  absl::flat_hash_set<InodeId> private_;  // The caller cannot have moved files out of these.
+  absl::flat_hash_set<InodeId> private_;  // This mount may not search these.
   bool is_unanswered_ = false;
   absl::flat_hash_set<InodeId> missing_;
   std::vector<InodeId> found_;

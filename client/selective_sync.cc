@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <iterator>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -80,7 +81,27 @@ Status SelectiveSync::SyncAllFor(const Identity& who, InodeId top, Duration time
                      timeout);
 }
 
-Result<LostFiles> SelectiveSync::SyncWritten(const WrittenFiles& files, Duration timeout) {
+// A moved tree may hold files that this mount last saw elsewhere, such as under another link.
+WrittenFiles SelectiveSync::AddFilesOfMovedTrees(WrittenFiles files) {
+  constexpr size_t kMaxTreesSearched = 256;
+  if (!files.has_trees) return files;
+  const LossLog& losses = mount_.session.losses();
+  std::vector<InodeId> others = write_back_.ListUnsynced();
+  std::erase_if(others, [&](InodeId file) { return losses.IsAmong(files, file); });
+  const Identity root{0, 0, {}};
+  const size_t count = others.empty() ? 0 : std::min(files.moved.size(), kMaxTreesSearched);
+  for (const InodeId tree : std::span(files.moved).last(count)) {
+    const struct stat top = files_.GetAttributes(tree).value_or(Entry()).attributes;
+    if (!S_ISDIR(top.st_mode) || top.st_nlink == 0) continue;
+    std::ranges::copy(MovedFileSearch(files_, mount_.session.names(), root).Run(tree, others, {}),
+                      std::back_inserter(files.inodes));
+  }
+  std::ranges::sort(files.inodes);
+  return files;
+}
+
+Result<LostFiles> SelectiveSync::SyncWritten(const WrittenFiles& known, Duration timeout) {
+  const WrittenFiles files = AddFilesOfMovedTrees(known);
   const LossLog& losses = mount_.session.losses();
   RETURN_IF_ERROR(SyncAndMark([&](InodeId file) { return losses.IsAmong(files, file); }, timeout));
   for (const InodeId file : files.moved_recent) RETURN_IF_ERROR(SyncWritesOfOtherMounts(file));
@@ -198,9 +219,11 @@ Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file, bool becomes_job) {
   return becomes_job && held_.HoldIfSlow(found, writer) ? OkStatus() : writer.Sync();
 }
 
-// The contents of a smaller file are committed with its inode.
+// Another link of the file may be a job. A small file is committed with its inode.
 Status SelectiveSync::SyncIfJob(FileWriter& writer) {
-  if (!mount_.session.names().IsJob(writer.id()) || !writer.NeedsSync()) return OkStatus();
+  if (!writer.NeedsSync()) return OkStatus();
+  if (!mount_.session.names().IsJob(writer.id()) && writer.CommittedAttributes().links() <= 1)
+    return OkStatus();
   if (writer.Size() <= kMaxInlineBytes && writer.CommittedChunks().empty()) return OkStatus();
   RETURN_IF_ERROR(writer.Flush());
   if (writer.Unsynced().HasOwnWrites()) RETURN_IF_ERROR(writer.Sync());

@@ -27,7 +27,7 @@ class SelectiveSync {
         power_(power),
         held_(held) {}
 
-  Result<LostFiles> SyncWritten(const WrittenFiles& files, Duration timeout);
+  Result<LostFiles> SyncWritten(const WrittenFiles& known, Duration timeout);
   Result<LostFiles> SyncAtOrBelow(const Identity& who, InodeId top, Duration timeout);
   // Waits until the closes of written files are committed, or queued with the changes of names.
   Status ReportCloses(const FileFilter& filter, Deadline deadline);
@@ -48,6 +48,7 @@ class SelectiveSync {
   std::vector<InodeId> ListUnconfirmed(const WrittenFiles& files) const;
 
  private:
+  WrittenFiles AddFilesOfMovedTrees(WrittenFiles files);
   Status SyncAndMark(const FileFilter& filter, Duration timeout);
   // `moved` is as MovedFileSearch returns it.
   bool MayBeBelow(InodeId file, InodeId top, const std::vector<InodeId>& moved) const;

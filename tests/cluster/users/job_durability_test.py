@@ -177,6 +177,33 @@ def a_job_syncs_what_its_transactions_move():
         c.resume("chunk", 1)
 
 
+def a_published_tree_is_synced_wherever_its_files_were_last_seen():
+    with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _), \
+            contextlib.ExitStack() as stack:
+        script_as(c, BEN, "mkdir -m 777 stage", point)
+        script_as(c, ADA, """mkdir -m 700 home; mkdir build; seq 9000 | tee home/f >build/f
+                             cp -al build linked; ls -l build""", point)
+        for name in ("home/f", "build/f"):  # As above.
+            stack.enter_context(open(point / name))
+        script_as(c, ADA, "cat home/f build/f; mv home/f stage")
+        c.pause("chunk", 1)
+        for user, script in ((ADA, "cairn lock run lock -- mv linked v1"),
+                             (BEN, "cairn txn --rename stage v2")):
+            assert "not all writes" in refusal_of(c, user, script, point)
+        c.resume("chunk", 1)
+
+
+def a_python_transaction_syncs_in_a_renamed_directory():
+    with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _):
+        script_as(c, ADA, "mkdir old", point)
+        change = cairn.transaction(point / "old")
+        change.put("first", "").commit()
+        c.pause("chunk", 1)
+        script_as(c, ADA, "mv old new; seq 9000 >new/stage", point)
+        raised(cairn.Unavailable, change.rename("stage", "v").commit)
+        c.resume("chunk", 1)
+
+
 def idle_children_do_not_keep_a_lock_whose_sync_has_timed_out():
     with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _), \
             contextlib.ExitStack() as stack:
@@ -223,5 +250,7 @@ if __name__ == "__main__":
          moves_do_not_wait_for_unreachable_files,
          a_job_syncs_a_moved_file_that_its_mount_may_not_read,
          a_job_syncs_what_its_transactions_move,
+         a_published_tree_is_synced_wherever_its_files_were_last_seen,
+         a_python_transaction_syncs_in_a_renamed_directory,
          idle_children_do_not_keep_a_lock_whose_sync_has_timed_out,
          a_published_file_is_synced_whatever_its_age_and_path)

@@ -114,6 +114,47 @@ def a_result_is_not_committed_from_a_spool_file_that_lost_writes():
                 assert (point / "q/job").exists()
 
 
+def a_job_that_is_written_through_another_link_is_synced():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, "cairn queue create q; seq 9000 >f; ln f q/job; seq 9001 90000 >>f",
+                  point)
+        cut_power()
+        script_as(c, ADA, "cairn sync .; cairn queue work q --once --results . -- cat; "
+                          "seq 90000 | cmp job", point)
+
+
+def the_jobs_of_a_restored_queue_are_synced():
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, """mkdir d; for q in q d/q; do cairn queue create $q; done; rm -r q d
+            cairn trash restore q d; seq 90000 | tee q/a >d/q/b""", point)
+        cut_power()
+        script_as(c, ADA, """for q in q d/q; do
+                timeout 30 cairn queue work $q --once --results . -- cat; done
+            seq 90000 | cmp a; cmp a b""", point)
+
+
+def a_bad_job_does_not_taint_the_next_ones_of_a_worker_under_a_lock():
+    work = "read f; cat $f >$f.$CAIRN_JOB_TOKEN"
+    workers = [f"cairn lock run a -- cairn queue work q --until-empty -- sh -c '{work}'",
+               """python3 -c 'import cairn, contextlib, pathlib
+queue = cairn.Queue("q")
+with cairn.Lock("b"):
+    while job := queue.take(0):
+        with contextlib.suppress(OSError), job:
+            name = job.data.decode()
+            pathlib.Path(f"{name}.{job.token}").write_bytes(pathlib.Path(name).read_bytes())'"""]
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, BEN, "seq 50000 | tee good >bad; sync good", point)
+        cut_power()
+        script_as(c, ADA, "cairn queue create q --attempts 1", point)
+        for count, worker in enumerate(workers, 1):
+            script_as(c, ADA, "cairn queue put q bad; cairn queue put q good", point)
+            script_as(c, ADA, worker, point, check=False)
+            listed = script_as(c, ADA, "cairn sync --list-incomplete .", point, check=False).stdout
+            assert "good" not in listed and listed.count("bad") == count + 1, listed
+            assert len(list(point.glob("good.*"))) == count
+
+
 def a_job_syncs_both_sides_of_an_exchange():
     exchange = 'import ctypes; exit(ctypes.CDLL(None).renameat2(-100, b"live", -100, b"new", 2))'
     with host_beside_servers() as (c, point, cut_power):
@@ -158,6 +199,9 @@ if __name__ == "__main__":
          a_python_block_covers_orphans_in_a_new_session,
          a_python_block_covers_orphans_that_a_subreaper_adopts,
          a_result_is_not_committed_from_a_spool_file_that_lost_writes,
+         a_job_that_is_written_through_another_link_is_synced,
+         a_bad_job_does_not_taint_the_next_ones_of_a_worker_under_a_lock,
+         the_jobs_of_a_restored_queue_are_synced,
          a_job_syncs_both_sides_of_an_exchange,
          an_outage_costs_a_large_result_no_attempt,
          the_output_of_a_job_arrives_although_its_host_crashes_right_after)
