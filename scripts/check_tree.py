@@ -224,6 +224,7 @@ COVERED_BY = {
     "client/incomplete_files.cc": "tests/client/write_back_test.cc",
     "fuse_client/process_lineages.cc": "tests/fuse_client/write_scopes_test.cc",
     "metaserver/machine/usage/incomplete_links.cc": "tests/metaserver/machine/usage/usage_test.cc",
+    "client/sync_without_open.cc": "tests/cluster/users/job_durability_test.py",
     "client/held_jobs.cc": "tests/cluster/users/job_durability_test.py",
     "client/interrupted_jobs.cc": "tests/client/write_back_test.cc",
     "client/unsynced_files.cc": "tests/client/write_back_test.cc",

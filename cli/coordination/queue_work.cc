@@ -220,14 +220,7 @@ class QueueWorker {
       attempt.failure =
           "the command was interrupted, so its exit code 0 is not trusted (see --graceful)";
     } else if (end.exit_code == 0) {
-      ASSIGN_OR_RETURN(attempt.failure, SyncOutput(scope, command, signals));
-      if (attempt.failure.empty() && output.is_open())
-        attempt.failure = CheckSpoolFile(output.get()).message();
-      if (attempt.failure.empty())
-        return Finish(job, output, AcknowledgeThroughOutage(job, output, command, signals),
-                      attempt);
-      attempt.code = ExitCode::kFailed;
-      return attempt;
+      return SyncAndFinish(job, output, scope, command, signals, std::move(attempt));
     } else if (attempt.failure.empty()) {
       attempt.failure = fmt::format("the command failed with exit code {}", end.exit_code);
     }
@@ -238,6 +231,18 @@ class QueueWorker {
       history_ = scope.history();
       if (synced->lost_files > 0) attempt.failure += "; " + StatusOfSync(*synced).message();
     }
+    return attempt;
+  }
+
+  Result<JobAttempt> SyncAndFinish(const v1::StepResult& job, const Descriptor& output,
+                                   WriteScope& scope, const GuardedCommand& command,
+                                   const HeldSignals& signals, JobAttempt attempt) {
+    ASSIGN_OR_RETURN(attempt.failure, SyncOutput(scope, command, signals));
+    if (attempt.failure.empty() && output.is_open())
+      attempt.failure = CheckSpoolFile(output.get()).message();
+    if (attempt.failure.empty())
+      return Finish(job, output, AcknowledgeThroughOutage(job, output, command, signals), attempt);
+    attempt.code = ExitCode::kFailed;
     return attempt;
   }
 

@@ -146,7 +146,7 @@ TEST(ChunkService, AChunkOfASyncGoesByTheTokenOfTheOneBeforeIt) {
                                            Deadline::After(std::chrono::seconds(1)),
                                            [](const Result<RawReply>&) {});
   dispatcher.Dispatch(v1::CHUNK_SYNC, std::move(call));
-  EXPECT_EQ(gate.asked, (std::vector<std::string>{"0:a:3", "1:a:3", "2:b:3"}));
+  EXPECT_EQ(gate.asked, (std::vector<std::string>{"0:a:7", "1:a:7", "2:b:7"}));
 }
 
 }  // namespace

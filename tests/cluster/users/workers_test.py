@@ -94,9 +94,9 @@ def results_that_do_not_fit_do_not_end_a_service():
 
 
 def an_interrupted_command_is_trusted_only_if_it_is_declared_graceful():
-    work = 'trap "exit 0" TERM HUP; echo >&2; read <>fifo'
+    work = 'trap "exit 0" TERM HUP; echo >&2; while :; do sleep 0.1; done'
     with shared_host() as c:
-        script_as(c, ADA, "mkfifo fifo; cairn queue create q --delay 0s; cairn queue put q x")
+        script_as(c, ADA, "cairn queue create q --delay 0s; cairn queue put q x")
         for option, number in (("", signal.SIGTERM), ("-j 2", signal.SIGHUP),
                                ("--graceful", signal.SIGTERM)):
             with started_as(c, ADA, f"exec cairn queue work q {option} -- bash -c '{work}'") as job:
@@ -360,6 +360,9 @@ def a_job_that_is_opened_for_rewriting_waits_for_its_close():
                 assert not script_as(c, ADA, "cairn queue work q --until-empty -- wc").stdout
                 writer.communicate("new\n", timeout=30)
             assert script_as(c, ADA, "cairn queue work q --once -- tail -1").stdout == "new\n"
+        script_as(c, ADA, """echo old >link; ln link q; cairn sync .; exec 3>link
+            cairn queue work q --until-empty -- wc 3>&-; echo new >&3; exec 3>&-
+            timeout 30 cairn queue work q --once -- grep new""")
         script_as(c, ADA, "cairn queue put q --name job x")
         refusal_of(c, ADA, "cairn queue work q --once -- sh -c ': >q/job'")
         script_as(c, ADA, "cairn queue work q --once -- true")
