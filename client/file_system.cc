@@ -244,7 +244,7 @@ class Mount final : public MountedFileSystem {
       return Status(ErrorCode::kReadOnly, "the file is open read-only");
     Status written = reopener_.Run(file, [&](FileHandle& handle) {
       if (flags == kOfPage)
-        mapped_holes_.BeforePageWrite(handle.file(), {offset, offset + data.size()});
+        cached_holes_.BeforePageWrite(handle.file(), {offset, offset + data.size()});
       return file_operations_.Write(uid, handle, offset, data, flags);
     });
     if (written.ok()) return written;
@@ -373,11 +373,9 @@ class Mount final : public MountedFileSystem {
   Status AdmitMappedPages(const FileRange& range,
                           const std::function<bool()>& may_be_fault) override {
     if (!session_.allowances().any() || range.file->session == kUnleased) return OkStatus();
-    if ((range.file->flags & O_ACCMODE) != O_RDWR && !mapped_holes_.has_overruns())
-      return OkStatus();
     const OpenFilePtr handle = reopener_.Newest(range.file);
-    return mapped_holes_.AdmitRead(FileHandle::Of(handle).file(),
-                                   {range.offset, range.offset + range.length}, may_be_fault);
+    return ChargeMappedHoles(parts_, FileHandle::Of(handle).file(),
+                             {range.offset, range.offset + range.length}, may_be_fault);
   }
   void End() override {
     std::call_once(end_once_, [this] { EndSession(); });
@@ -525,7 +523,7 @@ class Mount final : public MountedFileSystem {
   HeldJobs held_{parts_, file_operations_, write_back_};
   SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_, power_, held_};
   InterruptedJobs interrupted_{parts_, write_back_, incomplete_};
-  MappedHoles mapped_holes_{parts_, pool_};
+  CachedHoleCheck cached_holes_{parts_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, command_timeout_,
                              std::bind_front(&InterruptedJobs::HoldsJob, &interrupted_)};
@@ -749,12 +747,7 @@ Result<Entry> Mount::GetAttributes(InodeId inode) {
 }
 
 Result<Mount::Opened> Mount::Open(const Identity& who, InodeId inode, int flags) {
-  const auto leased = [&] {
-    Result<Opened> opened = Added(who, file_operations_.Open(who, inode, flags));
-    if (opened && mapped_holes_.IsRestricted(FileHandle::Of(opened->file).file()))
-      opened->entry.keep_cache = false;
-    return opened;
-  };
+  const auto leased = [&] { return Added(who, file_operations_.Open(who, inode, flags)); };
   if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0) return leased();
   // After this error the kernel looks the whole path up again.
   if (peeked_.ForgetIfThawed(inode))

@@ -140,28 +140,6 @@ def a_mapping_that_was_read_first_is_stopped_by_the_quota_too():
         assert filled.returncode == -signal.SIGBUS
 
 
-def reading_each_page_before_storing_into_it_is_stopped_too():
-    fill = """ulimit -c 0; truncate -s 1G sparse; exec python3 -c 'import mmap, os
-for start in range(0, 1 << 30, 8 << 20):
-    with open("sparse", "rb") as reader, open("sparse", "r+b") as writer:
-        os.pread(reader.fileno(), 8 << 20, start)
-        with mmap.mmap(writer.fileno(), 8 << 20, offset=start) as mapping:
-            mapping.write(b"x" * (8 << 20))
-    print((start >> 20) + 8, flush=True)'"""
-    with shared_host() as c:
-        c.cairn("quota", "set", "--user", ADA, "--bytes", "20M")
-        for _ in range(5):
-            filled = script_as(c, ADA, fill, check=False)
-            assert filled.returncode != 0
-        stored = int(filled.stdout.split()[-1])
-        print(f"{stored} MiB were stored under a quota of 20")
-        assert stored < 400 + 256 + 16  # As above, plus the tolerance and two steps.
-        script_as(c, BEN, "truncate -s 9M own; cat 0<>own >/dev/null")
-        c.cairn("quota", "set", "--user", ADA, "--bytes", "2G")
-        wait_until(lambda: script_as(c, ADA, "tail -c 9M 0<>sparse", check=False).returncode == 0,
-                   20, "the holes to be readable again")
-
-
 def a_put_keeps_the_rights_of_named_users():
     with shared_host() as c:
         for lines in (1, 9000):
@@ -179,5 +157,4 @@ if __name__ == "__main__":
          waiting_commands_of_one_user_do_not_delay_another,
          no_command_prints_the_escape_sequences_of_a_name,
          a_mapping_that_was_read_first_is_stopped_by_the_quota_too,
-         reading_each_page_before_storing_into_it_is_stopped_too,
          a_put_keeps_the_rights_of_named_users)
