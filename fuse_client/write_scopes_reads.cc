@@ -26,7 +26,7 @@ std::vector<uint64_t> WriteScopes::FindScopesOfReader(Actor reader) {
   const absl::MutexLock lock(&mu_);
   for (const uint64_t handle : all) {
     const auto outer = scopes_.find(handle);
-    const auto is_job_inside = [&](uint64_t other) {
+    const auto is_job_inside = [&](uint64_t other) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
       const auto inner = scopes_.find(other);
       return inner != scopes_.end() && outer->second.EnclosesJob(inner->second);
     };
