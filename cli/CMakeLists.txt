@@ -26,7 +26,7 @@ cairn_library(cairn_cli
     dev/process.cc dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
     files/df.cc files/du.cc files/layout_set.cc files/layout_show.cc files/local_file.cc
     files/pool_ls.cc files/pool_set.cc files/subdirectories.cc files/where.cc
-    files/change_command.cc files/shell_scanner.cc
+    files/change_command.cc files/resolved_path.cc files/shell_scanner.cc
     files/cursor_file.cc files/feed.cc files/kept_sums.cc files/mount_caller.cc
     files/watch_changes.cc files/owner_names.cc
     jobs/clone.cc jobs/job_text.cc jobs/job_verbs.cc jobs/job_wait.cc jobs/restore_from_snapshot.cc

@@ -13,6 +13,7 @@
 
 #include "cairn/v1/trash.pb.h"
 #include "cli/files/mount_caller.h"
+#include "cli/files/resolved_path.h"
 #include "common/clock.h"
 #include "common/mount_request.h"
 
@@ -60,12 +61,12 @@ void AwaitHolderOfRemovedFile(int file, const std::string& path) {
       SystemClock().WallNow().seconds - locked.st_ctime > kHolderStopsWithin.count())
     return;
   std::error_code error;
-  const std::filesystem::path place = std::filesystem::canonical(path, error);
-  const std::filesystem::path parent = place.parent_path();
+  const std::filesystem::path place = RealPathOf(path, error);
+  const std::filesystem::path parent = ReachablePathOf(place.parent_path());
   if (::eaccess(parent.c_str(), R_OK) != 0 && errno == EACCES)
     return std::this_thread::sleep_for(kHolderStopsWithin);  // Its trash is hidden too.
   const std::filesystem::path base =
-      AreOwnMountsUnknown(parent) ? parent : FindOlderAncestor(parent);
+      parent.is_relative() || AreOwnMountsUnknown(parent) ? parent : FindOlderAncestor(parent);
   const Result<MountCaller> directory = MountCaller::OpenDirectory(base.string());
   v1::ListTrashRequest request;
   if (base != parent) request.set_below(parent.lexically_relative(base).string());

@@ -10,6 +10,7 @@
 #include "cli/coordination/lock_file.h"
 #include "cli/coordination/transaction_caller.h"
 #include "cli/files/mount_sync.h"
+#include "cli/files/resolved_path.h"
 #include "cli/verb.h"
 #include "common/mount_request.h"
 #include "common/mount_table.h"
@@ -30,8 +31,7 @@ struct LockRunOptions {
 
 Result<std::string> FindMountPointOfLock(const std::string& path) {
   std::error_code error;
-  std::filesystem::path place = std::filesystem::absolute(path, error);
-  if (!error) place = std::filesystem::weakly_canonical(place, error);
+  const std::filesystem::path place = RealPathOf(path, error);
   if (error) return Fail(Status::FromErrno(error.value(), Printable(path)));
   const std::vector<MountEntry> mounts = ListMounts();
   const MountEntry* mount = MountOf(mounts, place.string());

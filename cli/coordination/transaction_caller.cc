@@ -8,6 +8,7 @@
 
 #include "cli/coordination/transaction_paths.h"
 #include "cli/files/mount_sync.h"
+#include "cli/files/resolved_path.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
 
@@ -20,11 +21,12 @@ Result<TransactionCaller> TransactionCaller::Open(const std::string& directory,
   const Result<LocalFile> typed = FindLocalFile(directory.empty() ? "" : directory + "/");
   if (!typed && typed.error().code() == ErrorCode::kUnavailable) return Fail(typed.error());
   std::error_code error;
-  caller.directory_ = std::filesystem::canonical(directory, error);
+  caller.directory_ = ResolveExistingPath(directory, error);
   if (error) return Fail(Status::FromErrno(error.value(), Printable(directory)));
   const std::string place = caller.directory_.string();
   const std::vector<MountEntry> mounts = ListMounts();
-  const MountEntry* mount = MountOf(mounts, place);
+  const MountEntry* mount =
+      MountOf(mounts, place.starts_with('/') ? place : RealPathOf(place, error).string());
   if (mount == nullptr || mount->type != kCairnMountType) {
     return Fail(ErrorCode::kInvalidArgument, "{} is not on a Cairn mount", Printable(place));
   }

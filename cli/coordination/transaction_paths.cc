@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/files/resolved_path.h"
 #include "common/printable.h"
 
 namespace cairn {
@@ -23,12 +24,12 @@ Status ResolveTypedPath(TypedPath& typed) {
     return {ErrorCode::kInvalidArgument, "a path is empty or contains a NUL byte"};
   }
   std::error_code error;
-  std::filesystem::path path = std::filesystem::absolute(text, error);
+  std::filesystem::path path = "." / std::filesystem::path(text);
   const bool has_dots = path.filename() == "." || path.filename() == "..";
-  if (!error && has_dots) path = std::filesystem::weakly_canonical(path, error);
+  if (has_dots) path = RealPathOf(path, error);
   if (typed.is_prefix && has_dots) path /= "";
   if (!typed.is_prefix && !path.has_filename()) path = path.parent_path();
-  if (!error) typed.parent = std::filesystem::weakly_canonical(path.parent_path(), error);
+  if (!error) typed.parent = has_dots ? path.parent_path() : RealPathOf(path.parent_path(), error);
   if (error) return Status::FromErrno(error.value(), Printable(text, /*max_bytes=*/200));
   if (!typed.parent.has_filename()) typed.parent = typed.parent.parent_path();
   typed.name = path.filename().string();
@@ -46,7 +47,12 @@ Result<std::filesystem::path> MoveBelowOneDirectory(std::vector<TypedPath> paths
     while (!LiesAtOrBelow(path.parent, top)) top = top.parent_path();
   }
   std::error_code error;
-  while (top.has_relative_path() && !std::filesystem::is_directory(top, error)) {
+  const auto is_directory = [&](const std::filesystem::path& real) {
+    return std::filesystem::is_directory(real, error) ||
+           (error == std::errc::permission_denied &&
+            std::filesystem::is_directory(ReachablePathOf(real), error));
+  };
+  while (top.has_relative_path() && !is_directory(top)) {
     const bool is_missing = !error || error == std::errc::no_such_file_or_directory ||
                             error == std::errc::not_a_directory;
     if (!is_missing) return Fail(Status::FromErrno(error.value(), Printable(top.string())));

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <sstream>
 
+#include "cli/files/resolved_path.h"
 #include "common/crc32c.h"
 #include "common/file.h"
 
@@ -75,8 +76,7 @@ Result<std::optional<FeedCursor>> LoadCursor(const std::string& path) {
 
 Status SaveCursor(const std::string& path, const FeedCursor& cursor) {
   std::error_code error;
-  const std::filesystem::path target =
-      std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+  const std::filesystem::path target = ReachablePathOf(RealPathOf(path, error));
   if (error) return Status::Error(ErrorCode::kIoError, "{}: {}", path, error.message());
   return ReplaceFile(PosixFiles(), target.string(), CursorText(cursor));
 }

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "cli/files/resolved_path.h"
 #include "common/mount_table.h"
 #include "common/shown_inode.h"
 
@@ -25,17 +26,21 @@ std::string DevDirectoryOfMount(const std::string& source) {
 
 Result<LocalFile> FindLocalFile(const std::string& path) {
   struct stat attributes {};
-  if (::lstat(path.c_str(), &attributes) != 0) {
+  if (LstatReachable(path, &attributes) != 0) {
     if (errno != ETIMEDOUT) return Fail(Status::FromErrno(errno, path));
     return Fail(ErrorCode::kUnavailable, "{}: the mount timed out waiting for the cluster", path);
   }
   std::error_code error;
   auto absolute = std::filesystem::absolute(path, error).lexically_normal();
   if (!absolute.has_filename()) absolute = absolute.parent_path();  // "dir/"
-  const auto parent = std::filesystem::canonical(absolute.parent_path(), error);
+  auto place = std::filesystem::canonical(absolute.parent_path(), error) / absolute.filename();
+  if (error == std::errc::permission_denied) {
+    const std::filesystem::path typed(path);
+    place = RealPathOf(S_ISLNK(attributes.st_mode) ? "." / typed.parent_path() : typed, error);
+  }
   if (error) return Fail(ErrorCode::kNotFound, "{}: {}", path, error.message());
   const std::vector<MountEntry> mounts = ListMounts();
-  const MountEntry* mount = MountOf(mounts, (parent / absolute.filename()).string());
+  const MountEntry* mount = MountOf(mounts, place.string());
   if (mount == nullptr || mount->type != kCairnMountType) {
     return Fail(ErrorCode::kInvalidArgument, "{} is not on a Cairn mount", path);
   }

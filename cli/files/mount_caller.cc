@@ -13,6 +13,7 @@
 #include "cairn/v1/files.pb.h"
 #include "cli/connection/admin_client.h"
 #include "cli/files/change_text.h"
+#include "cli/files/resolved_path.h"
 #include "common/mount_request.h"
 #include "common/printable.h"
 
@@ -30,7 +31,7 @@ Status OlderRelease(std::string_view what) {
 Descriptor OpenReadableAtOrAbove(const std::string& start, dev_t device) {
   std::error_code error;
   for (auto path = std::filesystem::absolute(start, error); !error; path = path.parent_path()) {
-    Descriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    Descriptor directory(::open(ReachablePathOf(path).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (struct stat found{}; ::fstat(directory.get(), &found) == 0 && found.st_dev == device)
       return directory;
     if (!path.has_relative_path()) break;
@@ -112,7 +113,7 @@ Result<MountCaller> MountCaller::OpenDirectory(const std::string& path, const st
   const Result<LocalFile> typed = FindLocalFile(path.empty() ? "" : path + "/");
   if (!typed && typed.error().code() == ErrorCode::kUnavailable) return Fail(typed.error());
   std::error_code error;
-  const std::string place = std::filesystem::canonical(path, error).string();
+  const std::string place = ResolveExistingPath(path, error).string();
   if (error) return Fail(Status::FromErrno(error.value(), Printable(path)));
   ASSIGN_OR_RETURN(const LocalFile directory, FindLocalFile(place));
   RETURN_IF_ERROR(CheckDirectory(Printable(path), directory));

@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "cli/files/resolved_path.h"
 #include "common/descriptor.h"
 #include "common/mount_table.h"
 #include "common/printable.h"
@@ -94,7 +95,7 @@ class SubdirectoryWalk {
 Result<std::vector<std::string>> VisitSubdirectories(const std::string& top, Deadline deadline,
                                                      const SubdirectoryVisitor& visit) {
   std::error_code error;
-  const std::filesystem::path plain = std::filesystem::canonical(top, error);
+  const std::filesystem::path plain = ResolveExistingPath(top, error);
   if (error) return Fail(Status::FromErrno(error.value(), top));
   return SubdirectoryWalk(deadline, visit).Run(plain.string());
 }

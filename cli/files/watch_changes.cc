@@ -13,6 +13,7 @@
 #include "cli/files/change_text.h"
 #include "cli/files/cursor_file.h"
 #include "cli/files/mount_caller.h"
+#include "cli/files/resolved_path.h"
 #include "cli/verb.h"
 #include "common/backoff.h"
 #include "common/printable.h"
@@ -45,10 +46,10 @@ Result<uint64_t> ParseRevision(const std::string& text) {
 // Saving such a cursor would be a change to tell, and so on for ever.
 Status CheckCursorIsOutside(const std::string& cursor, const std::string& directory) {
   std::error_code error;
-  const auto place = std::filesystem::weakly_canonical(std::filesystem::absolute(cursor), error);
+  const auto place = RealPathOf(cursor, error);
   for (auto above = place; above.has_relative_path();) {
     above = above.parent_path();
-    if (!std::filesystem::equivalent(above, directory, error)) continue;
+    if (!std::filesystem::equivalent(ReachablePathOf(above), directory, error)) continue;
     return Status::Error(ErrorCode::kInvalidArgument,
                          "the cursor {} must be outside the watched directory", cursor);
   }
@@ -112,7 +113,7 @@ class ChangeWatch {
     }
     if (prefix_.empty() || prefix_.starts_with('-')) prefix_.insert(0, "./");
     if (!prefix_.ends_with('/')) prefix_ += '/';
-    const std::string place = std::filesystem::canonical(prefix_, error).string();
+    const std::string place = ResolveExistingPath(prefix_, error).string();
     if (error) return Status::FromErrno(error.value(), options_.path);
     ASSIGN_OR_RETURN(directory_, FindLocalFile(place));
     ASSIGN_OR_RETURN(mount_, MountCaller::Open(place, directory_));

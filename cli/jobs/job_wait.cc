@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/coordination/transaction_paths.h"
+#include "cli/files/resolved_path.h"
 #include "cli/jobs/job_text.h"
 #include "cli/output/interruption.h"
 #include "cli/output/progress_line.h"
@@ -97,7 +98,8 @@ Result<MountCaller> OpenAboveBoth(v1::CloneRequest& request) {
   std::string& source = *request.mutable_source();
   std::string& target = *request.mutable_target();
   if (target.empty()) return Fail(ErrorCode::kInvalidArgument, "the target path is empty");
-  const std::string directory = std::filesystem::path(ShownPath(target)).parent_path().string();
+  const std::string directory =
+      ReachablePathOf(std::filesystem::path(ShownPath(target)).parent_path()).string();
   ASSIGN_OR_RETURN(const LocalFile file, FindLocalFile(source));
   struct stat from{};
   struct stat to{};

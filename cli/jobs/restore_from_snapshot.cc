@@ -14,6 +14,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "cairn/v1/snapshots.pb.h"
 #include "cli/files/links_on_path.h"
+#include "cli/files/resolved_path.h"
 #include "cli/jobs/directory_copy.h"
 #include "cli/jobs/job_text.h"
 #include "cli/jobs/job_wait.h"
@@ -46,9 +47,9 @@ struct PlaceInSnapshot {
 // A symbolic link at the end may itself be what is to come back, so only a slash follows it.
 Result<std::filesystem::path> ResolveRestoredPath(const std::string& typed) {
   std::error_code error;
-  const std::filesystem::path path = ShownPath(
-      typed.ends_with('/') ? std::filesystem::weakly_canonical(typed, error).string() : typed);
-  const std::filesystem::path parent = std::filesystem::weakly_canonical(path.parent_path(), error);
+  const std::filesystem::path path =
+      ShownPath(typed.ends_with('/') ? RealPathOf(typed, error).string() : typed);
+  const std::filesystem::path parent = RealPathOf(path.parent_path(), error);
   if (error) return Fail(Status::FromErrno(error.value(), Printable(typed)));
   return parent / path.filename();
 }
@@ -85,7 +86,7 @@ void ClimbWithinSnapshot(PlaceInSnapshot& place) {
     above = above.parent_path();
     if (MountOf(mounts, above.string()) != MountOf(mounts, start.string())) return;
     // A directory whose path is new is found only from itself.
-    if (::access(above.c_str(), R_OK) == 0 && slot_in(above) == slot_in(start) &&
+    if (::access(ReachablePathOf(above).c_str(), R_OK) == 0 && slot_in(above) == slot_in(start) &&
         FindLocalFile((above / place.snapshot / start.lexically_relative(above)).string())) {
       place.directory = above;
     }
@@ -114,7 +115,8 @@ Result<PlaceInSnapshot> FindPlaceInSnapshot(const std::filesystem::path& path,
       return Fail(directory.error());
     }
     if (directory && S_ISDIR(directory->mode)) {
-      if (::access(place.directory.c_str(), X_OK) != 0 && errno == EACCES) closed = place.directory;
+      if (::access(ReachablePathOf(place.directory).c_str(), X_OK) != 0 && errno == EACCES)
+        closed = place.directory;
       ASSIGN_OR_RETURN(const bool has_it, HasSnapshot(place.directory, name));
       if (has_it) ClimbWithinSnapshot(place);
       if (has_it && place.directory != path) place.rest = path.lexically_relative(place.directory);
@@ -152,7 +154,7 @@ Status RestoreEmptyDirectory(const MountCaller& mount, const PlaceInSnapshot& pl
 // A job would keep a mode that forbids the entry, and refuses a directory that is not readable.
 bool CanRestoreAsParent(const std::filesystem::path& then) {
   struct stat was{};
-  return ::lstat(then.c_str(), &was) == 0 &&
+  return LstatReachable(then, &was) == 0 &&
          (::geteuid() == 0 || (was.st_uid == ::geteuid() && (was.st_mode & S_IRWXU) == S_IRWXU));
 }
 
@@ -164,7 +166,7 @@ Status MakeMissingParents(const MountCaller& mount, const PlaceInSnapshot& place
     below /= name;
     const std::filesystem::path now = place.directory / below;
     const std::filesystem::path then = place.directory / place.snapshot / below;
-    if (struct stat found{}; ::lstat(now.c_str(), &found) == 0) continue;
+    if (struct stat found{}; LstatReachable(now, &found) == 0) continue;
     Status status(ErrorCode::kInvalidArgument, "");
     if (CanRestoreAsParent(then)) status = RestoreEmptyDirectory(mount, place, below);
     if (status.code() == ErrorCode::kInvalidArgument) {
@@ -187,9 +189,9 @@ Status CheckParentsGuardAsBefore(const PlaceInSnapshot& place) {
     const std::filesystem::path now = place.directory / below;
     const std::filesystem::path then = place.directory / place.snapshot / below;
     struct stat was{};
-    if (::lstat(then.c_str(), &was) != 0) return Status::FromErrno(errno, Printable(then.string()));
+    if (LstatReachable(then, &was) != 0) return Status::FromErrno(errno, Printable(then.string()));
     struct stat is = was;
-    const bool exists = below != place.rest && ::lstat(now.c_str(), &is) == 0;
+    const bool exists = below != place.rest && LstatReachable(now, &is) == 0;
     if ((is.st_mode & kRightsOfOthers) == 0 && is.st_uid == was.st_uid) break;
     if (!exists || !AdmitsMoreUsers(PermissionsOf(is, ReadAccessAcl(now)),
                                     PermissionsOf(was, ReadAccessAcl(then)), ::geteuid()))
@@ -220,14 +222,16 @@ Status CheckLinksLeadAsBefore(const std::string& typed, const std::string& name)
     const Result<PlaceInSnapshot> place = FindPlaceInSnapshot(link, name);
     if (!place) continue;
     const std::filesystem::path then = place->directory / place->snapshot / place->rest;
-    if (std::filesystem::is_directory(std::filesystem::symlink_status(then, error))) {
+    if (std::filesystem::is_directory(
+            std::filesystem::symlink_status(ReachablePathOf(then), error))) {
       return Status::Error(ErrorCode::kNotDirectory,
                            "{} was a directory and is now a symbolic link: specify the link's "
                            "target, or copy from {}",
                            Printable(link.string()), Printable(then.string()));
     }
-    const std::filesystem::path before = std::filesystem::read_symlink(then, error);
-    const std::filesystem::path now = std::filesystem::read_symlink(link, error);
+    const std::filesystem::path before =
+        std::filesystem::read_symlink(ReachablePathOf(then), error);
+    const std::filesystem::path now = std::filesystem::read_symlink(ReachablePathOf(link), error);
     if (before.empty() || before == now) continue;
     return Status::Error(ErrorCode::kNotDirectory,
                          "the symbolic link {} pointed to {} and now points to {}: specify the "
@@ -304,7 +308,7 @@ void WarnOfLinks(const LocalFile& source, const std::string& target, const Conso
                                Printable(target));
   }
   if (struct stat now{};
-      ::lstat(target.c_str(), &now) == 0 && S_ISREG(now.st_mode) && now.st_nlink > 1) {
+      LstatReachable(target, &now) == 0 && S_ISREG(now.st_mode) && now.st_nlink > 1) {
     console.err << fmt::format("cairn: the other hard links of {} keep the current contents\n",
                                Printable(target));
   }
@@ -320,7 +324,7 @@ void WarnOfSameName(const PlaceInSnapshot& place, const std::string& name, const
 
 void WarnOfNewOwner(const std::string& source, const Console& console) {
   struct stat past{};
-  if (::geteuid() == 0 || ::lstat(source.c_str(), &past) != 0 || past.st_uid == ::geteuid()) return;
+  if (::geteuid() == 0 || LstatReachable(source, &past) != 0 || past.st_uid == ::geteuid()) return;
   console.err << "cairn: the restored files will be owned by you: ownership is preserved only when "
                  "root or the owner restores them\n";
 }

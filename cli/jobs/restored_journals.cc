@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "cli/files/resolved_path.h"
 #include "common/database_files.h"
 #include "common/printable.h"
 
@@ -12,7 +13,7 @@ namespace {
 
 std::optional<struct stat> StatRegularFile(const std::string& path) {
   struct stat found{};
-  if (::lstat(path.c_str(), &found) != 0 || !S_ISREG(found.st_mode)) return std::nullopt;
+  if (LstatReachable(path, &found) != 0 || !S_ISREG(found.st_mode)) return std::nullopt;
   return found;
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "cli/files/mount_caller.h"
+#include "cli/files/resolved_path.h"
 
 namespace cairn {
 
@@ -20,7 +21,7 @@ Result<std::vector<CoveringSnapshot>> FindCoveringSnapshots(const std::filesyste
     if (directory && S_ISDIR(directory->mode) && directory->inode < kFirstInodeInSnapshots) {
       // The user may be unable to list it.
       const Result<MountCaller> mount = MountCaller::OpenDirectory(at.string());
-      if (mount && ::access(at.c_str(), R_OK) == 0)
+      if (mount && ::access(ReachablePathOf(at).c_str(), R_OK) == 0)
         RETURN_IF_ERROR(mount->Call(v1::FILES_LIST_SNAPSHOTS, v1::ListSnapshotsRequest(), list));
     }
     for (const auto* snapshots : {&list.snapshots(), &list.inherited()}) {

@@ -11,6 +11,7 @@
 #include "cli/files/change_text.h"
 #include "cli/files/links_on_path.h"
 #include "cli/files/mount_caller.h"
+#include "cli/files/resolved_path.h"
 #include "cli/output/quantities.h"
 #include "cli/snapshots/covering_snapshots.h"
 #include "cli/snapshots/snapshot_ls.h"
@@ -53,8 +54,7 @@ bool IsCurrent(const struct stat& past, const struct stat& live) {
 // A database commits to its write-ahead log, and its own file stays as it is.
 struct stat StatLogOf(const std::string& path) {
   for (const char* suffix : {"-wal", ".wal"}) {
-    if (struct stat log{}; ::lstat((path + suffix).c_str(), &log) == 0 && log.st_size > 0)
-      return log;
+    if (struct stat log{}; LstatReachable(path + suffix, &log) == 0 && log.st_size > 0) return log;
   }
   return {};
 }
@@ -72,7 +72,7 @@ Result<std::vector<FileVersion>> FindVersions(const std::filesystem::path& path)
     if (FindLinkOnPath(top, relative)) continue;
     const std::filesystem::path past = (top / relative).lexically_normal();
     struct stat attributes{};
-    if (::lstat(past.c_str(), &attributes) != 0) {
+    if (LstatReachable(past, &attributes) != 0) {
       if (errno == ENOENT || errno == ENOTDIR || errno == EACCES || errno == ESTALE) continue;
       return Fail(Status::FromErrno(errno, QuotedPath(past.string())));
     }
@@ -81,7 +81,7 @@ Result<std::vector<FileVersion>> FindVersions(const std::filesystem::path& path)
         !IsSameVersion(versions.back().log, log)) {
       versions.push_back({attributes, log, {}, {}});
     }
-    versions.back().path = past.string();
+    versions.back().path = ReachablePathOf(past).string();
     versions.back().snapshots.push_back(info.name());
   }
   return versions;
@@ -89,14 +89,13 @@ Result<std::vector<FileVersion>> FindVersions(const std::filesystem::path& path)
 
 Result<ExitCode> RunSnapshotVersions(const VersionsOptions& options, const Console& console) {
   std::error_code error;
-  std::filesystem::path path = std::filesystem::absolute(options.path, error);
-  if (!error) path = std::filesystem::weakly_canonical(path, error);
+  const std::filesystem::path path = RealPathOf(options.path, error);
   if (error) return Fail(Status::FromErrno(error.value(), QuotedPath(options.path)));
   ASSIGN_OR_RETURN(const std::vector<FileVersion> versions, FindVersions(path));
   if (versions.empty())
     return Fail(ErrorCode::kNotFound, "no snapshot contains {}", QuotedPath(path.string()));
   struct stat live{};
-  const bool exists = ::lstat(path.c_str(), &live) == 0;
+  const bool exists = LstatReachable(path, &live) == 0;
   const auto is_on_mount = [](const auto& link) {
     return FindLocalFile(link.string()).has_value();
   };

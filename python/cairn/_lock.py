@@ -10,7 +10,7 @@ import time
 
 from ._durable import UNKNOWN_HISTORY, WriteScope, identify, is_success
 from ._errors import LockLost, Unavailable
-from ._mount import LOCK_TOKEN_REQUEST, Path, explain
+from ._mount import LOCK_TOKEN_REQUEST, Path, explain, reachable
 
 _HISTORY_ATTRIBUTE = "user.cairn.history"
 _MOST_TOKEN_REQUESTS = 30  # Each waits two seconds for a leader.
@@ -148,14 +148,14 @@ class Lock:
             raise RuntimeError(f"{self.path} is already locked through this object")
         while holder not in self._held:
             with contextlib.ExitStack() as attempt:
-                file = _LockFile(self._place)
+                file = _LockFile(self.path if os.path.isabs(self.path) else reachable(self._place))
                 attempt.callback(file.close)
                 fcntl.flock(file.descriptor, self._operation)
                 if file.has_its_path():  # It may have been removed during the wait.
                     self.token = file.token = file.fetch_token()
                     scope = WriteScope(file.descriptor, self.path, self._sync_mount,
                                        identify(self._place), file.load_history(),
-                                       stores_history=os.access(self._place, os.W_OK))
+                                       stores_history=os.access(file.path, os.W_OK))
                     self._held[holder] = file, scope
                     attempt.pop_all()
         return self

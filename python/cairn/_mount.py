@@ -61,13 +61,25 @@ def explain(error: OSError, path: str) -> OSError:
     return OSError(errno.EOPNOTSUPP, "Not in a Cairn file system of release 0.3 or later", path)
 
 
+def reachable(path: str) -> str:
+    """Below a directory that the caller may not search, only a relative path works."""
+    try:
+        os.lstat(path)
+    except PermissionError:
+        if os.access(os.path.dirname(relative := os.path.relpath(path)) or ".", os.X_OK):
+            return relative
+    except OSError:
+        pass
+    return path
+
+
 def _open_readable_near(path: str, device: int) -> int:
     for start in (path, "/proc/self/cwd"):
         place = pathlib.Path(os.path.realpath(start))
         for folder in (place, *place.parents):
             with contextlib.suppress(OSError):
-                if folder.stat().st_dev == device:
-                    return os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+                if os.stat(usable := reachable(str(folder))).st_dev == device:
+                    return os.open(usable, os.O_RDONLY | os.O_DIRECTORY)
     raise OSError(errno.EACCES, os.strerror(errno.EACCES), path)
 
 
@@ -98,7 +110,7 @@ class Directory:
                 try:
                     self._descriptor = os.open(self.path, os.O_RDONLY | os.O_DIRECTORY)
                 except PermissionError as refusal:
-                    self._open_unreadable(refusal)
+                    self._open_restricted(refusal)
             return self._descriptor
 
     def current_path(self) -> str:
@@ -139,9 +151,13 @@ class Directory:
             time.sleep(PAUSE_AFTER_LOST_WAIT_SECONDS)
             return self.call(method, request)
 
-    def _open_unreadable(self, refusal: OSError) -> None:
+    def _open_restricted(self, refusal: OSError) -> None:
+        path = reachable(self.path)
+        with contextlib.suppress(PermissionError):
+            self._descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+            return
         try:
-            self._descriptor = os.open(os.path.join(self.path, "."), os.O_PATH)
+            self._descriptor = os.open(os.path.join(path, "."), os.O_PATH)
             key = os.getxattr(f"/proc/self/fd/{self._descriptor}", DIRECTORY_KEY_ATTRIBUTE)
             self._carrier = _open_readable_near(self.path, os.fstat(self._descriptor).st_dev)
             self._exchange(self._carrier, REDIRECT_METHOD, key)

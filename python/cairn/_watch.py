@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 
 from ._errors import TooLate
 from ._messages import CHANGE_KINDS, FILES_READ_CHANGES
-from ._mount import Directory, Path
+from ._mount import Directory, Path, reachable
 from ._wire import Message
 
 _KIND_NAMES = {number: name for name, number in CHANGE_KINDS.items()}
@@ -60,6 +60,7 @@ class _Cursor:
         self.path = pathlib.Path(path).resolve()
         if self.path.is_relative_to(os.path.realpath(watched)):
             raise ValueError(f"the cursor {path} must be outside the watched directory")
+        self.path = pathlib.Path(reachable(str(self.path)))
         self.saved: tuple[bytes, int, int] | None = None  # They are cluster, inode and revision.
         try:
             with open(self.path, "rb") as file:

@@ -53,7 +53,7 @@ ROWS = {
     "snapshot rm": (". unwanted", OWN),
     "job ls": ("--mount .", "stat ."),
     "job cancel": ("99999 --mount . 2>&1 | grep 'job 99999 does not exist'",
-                   "stat .; findmnt -nT . -O rw"),
+                   "python3 -c 'import os; exit(os.statvfs(\".\").f_flag & os.ST_RDONLY)'"),
     "trash ls": (".", LIST),
     "trash show": (".", LIST),
     "trash restore": ("gone", f"{LIST}; {OWN}"),
@@ -130,6 +130,22 @@ def commands_and_system_calls_agree():
             for name, each in found.items() for command, text in each.items())
 
 
+def relative_paths_work_below_a_directory_that_may_not_be_searched():
+    with shared_host() as c:
+        place = make_fixture(c, "lent", become(ADA), "public")
+        place.parent.chmod(0o700)
+        found = differences(c, become(ADA), place)
+        assert not found, found
+        script_as(c, ADA, """mkdir sub out; cd sub; cairn queue put ../q --name b x
+            cairn queue work ../q --until-empty --results ../out -- sh -c 'cat "$CAIRN_JOB"'
+            cairn watch ../out --cursor cursor --no-follow; grep x ../out/b; test -s cursor
+            python3 -c 'import cairn
+with cairn.Lock("lock"): cairn.Queue("../q").put(bytes(9000)); cairn.put("new", "x")
+with cairn.Queue("../q").take() as job: assert job.data == bytes(9000)
+list(cairn.watch("../out", cursor="cursor", follow=False))'""", place)
+        assert "denied" in refusal_of(c, ADA, "cairn put ../outside x", place)
+
+
 def no_commands_leaves_only_system_calls():
     with shared_host() as c, extra_mount(c, "no_commands") as (point, _):
         make_fixture(c, "off", become(ADA), "public")
@@ -179,5 +195,6 @@ def a_caller_in_another_pid_namespace_works_within_one_directory():
 
 if __name__ == "__main__":
     main(every_command_has_a_row, commands_and_system_calls_agree,
+         relative_paths_work_below_a_directory_that_may_not_be_searched,
          no_commands_leaves_only_system_calls, no_command_changes_what_a_read_only_bind_covers,
          a_caller_in_another_pid_namespace_works_within_one_directory)
