@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import time
 import traceback
 from collections.abc import Callable
 
@@ -11,9 +12,13 @@ from ._durable import UNKNOWN_HISTORY, WriteScope
 from ._duration import Seconds
 from ._errors import ConditionFailed, LockLost, OutcomeUnknown, Unavailable
 from ._files import read_contents
-from ._mount import Directory, Path
+from ._mount import Directory, Path, reachable
 from ._transaction import MOST_STEP_BYTES, Transaction, whole_seconds
 from ._wire import Message
+
+PAUSE_SECONDS = 0.5
+_FAILURES_BEFORE_PAUSE = 3
+_MAX_DOUBLINGS = 6
 
 
 def load_history(queue: str, taken: Message) -> bytes:
@@ -21,7 +26,7 @@ def load_history(queue: str, taken: Message) -> bytes:
     with contextlib.suppress(OSError, ValueError, LookupError, TypeError, RecursionError):
         if "has_xattrs" in taken:
             path = os.path.join(queue, os.fsdecode(taken["name"]))
-            record = json.loads(os.getxattr(path, "user.cairn.failure"))
+            record = json.loads(os.getxattr(reachable(path), "user.cairn.failure"))
             history: str = record["history"]
             if re.fullmatch("[0-9 ]{0,1023}", history) and (
                     history or record["attempt"] == taken["attempts"] - 1):
@@ -39,6 +44,14 @@ class Worker:
         self.process = os.getpid()
         self.token = 0  # That of its job.
         self.revoked_token = 0  # Another thread has given this job back.
+        self.failures = 0  # Of consecutive jobs.
+        self.resumes_at = 0.0  # Until this monotonic time, it leaves the jobs to other workers.
+
+    def note_failure(self) -> None:
+        """A worker that is over its quota fails at once, and would use up every job's attempts."""
+        self.failures += 1
+        if (doublings := self.failures - _FAILURES_BEFORE_PAUSE) >= 0:
+            self.resumes_at = time.monotonic() + PAUSE_SECONDS * 2 ** min(doublings, _MAX_DOUBLINGS)
 
     def give_back(self) -> None:
         self.token = 0
@@ -120,6 +133,7 @@ class Job:
     def release(self) -> None:
         """Marks the attempt as failed. The job is retried or becomes a dead letter."""
         if self._is_held():
+            self._worker.note_failure()
             with contextlib.suppress(OSError, OutcomeUnknown):
                 release = self._begin()._step("RELEASE", "", inode=self._taken["inode"])
                 self._worker.run(release._run)
@@ -175,6 +189,11 @@ class Job:
         if take_next:
             self.result._step("TAKE", self._worker.place)
         try:
-            return self._worker.run(self._sync_and_commit)
+            result = self._worker.run(self._sync_and_commit)
         except ConditionFailed as failure:
             raise (self._lost() if failure.index == own else failure) from None
+        except OSError:
+            self._worker.note_failure()
+            raise
+        self._worker.failures, self._worker.resumes_at = 0, 0.0
+        return result

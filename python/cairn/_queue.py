@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator
 from ._durable import WriteScope
 from ._duration import Seconds, seconds_of
 from ._errors import OutcomeUnknown, Unavailable
-from ._job import Job, Worker, load_history
+from ._job import PAUSE_SECONDS, Job, Worker, load_history
 from ._messages import FILES_GET_QUEUE
 from ._mount import PAUSE_AFTER_LOST_WAIT_SECONDS, Directory, Path
 from ._transaction import MOST_STEPS, Transaction, checked, transaction, whole_seconds
@@ -35,6 +35,17 @@ class QueueStatus:
 
 def _has_job(status: Message) -> bool:
     return "ready" in status and "is_blocked" not in status
+
+
+def _back_off(worker: Worker, deadline: float) -> bool:
+    """Waits while a failing worker should leave the jobs to others. Returns False on timeout."""
+    while time.monotonic() < worker.resumes_at:
+        if "taken" not in worker.queue.call(FILES_GET_QUEUE, {}):
+            break
+        if (left := deadline - time.monotonic()) <= 0:
+            return False
+        time.sleep(min(left, PAUSE_SECONDS))
+    return True
 
 
 class Queue:
@@ -139,6 +150,8 @@ class Queue:
         if acknowledge is None and worker.token != 0:
             raise RuntimeError(f"the last job of {self.path} is neither acknowledged nor released")
         taken = {} if acknowledge is None else acknowledge._finish(take_next=True)
+        if not taken and not _back_off(worker, deadline):
+            return None
         # A take is an entry of the log even if it finds nothing, so the worker looks first.
         is_ready = not taken and _has_job(worker.queue.call(FILES_GET_QUEUE, {}))
         while "token" not in taken:
