@@ -165,10 +165,13 @@ class Mount final : public MountedFileSystem {
   }
   Status Rename(const Identity& who, InodeId parent, std::string_view name, InodeId new_parent,
                 std::string_view new_name, uint32_t flags) override {
-    RETURN_IF_ERROR(selective_.SyncBeforeNaming(new_parent, new_name,
-                                                [&] { return Lookup(who, parent, name); }));
+    const bool exchanges = (flags & RENAME_EXCHANGE) != 0;
+    const auto source = [&] { return Lookup(who, parent, name); };
+    const auto target = [&] { return Lookup(who, new_parent, new_name); };
+    RETURN_IF_ERROR(selective_.SyncBeforeNaming(new_parent, new_name, source));
+    if (exchanges) RETURN_IF_ERROR(selective_.SyncBeforeNaming(parent, name, target));
     RETURN_IF_ERROR(metadata_operations_.Rename(who, parent, name, new_parent, new_name, flags));
-    session_.names().NoteRename(parent, name, new_parent, new_name, (flags & RENAME_EXCHANGE) != 0);
+    session_.names().NoteRename(parent, name, new_parent, new_name, exchanges);
     return OkStatus();
   }
   Result<std::string> ReadSymlink(InodeId inode) override {
@@ -244,7 +247,7 @@ class Mount final : public MountedFileSystem {
       return Status(ErrorCode::kReadOnly, "the file is open read-only");
     Status written = reopener_.Run(file, [&](FileHandle& handle) {
       if (flags == kOfPage)
-        cached_holes_.BeforePageWrite(handle.file(), {offset, offset + data.size()});
+        mapped_holes_.BeforePageWrite(handle.file(), {offset, offset + data.size()});
       return file_operations_.Write(uid, handle, offset, data, flags);
     });
     if (written.ok()) return written;
@@ -326,6 +329,10 @@ class Mount final : public MountedFileSystem {
   Status ReportCloses(Deadline deadline) override {
     return selective_.ReportCloses(EveryFile, deadline);
   }
+  Status SyncBeforeNaming(InodeId directory, std::string_view name,
+                          const std::function<Result<Entry>()>& look_up) override {
+    return selective_.SyncBeforeNaming(directory, name, look_up);
+  }
   Status SyncAllFor(const Identity& who, InodeId top, Duration timeout) override {
     return selective_.SyncAllFor(who, top, timeout);
   }
@@ -373,9 +380,11 @@ class Mount final : public MountedFileSystem {
   Status AdmitMappedPages(const FileRange& range,
                           const std::function<bool()>& may_be_fault) override {
     if (!session_.allowances().any() || range.file->session == kUnleased) return OkStatus();
+    if ((range.file->flags & O_ACCMODE) != O_RDWR && !mapped_holes_.has_overruns())
+      return OkStatus();
     const OpenFilePtr handle = reopener_.Newest(range.file);
-    return ChargeMappedHoles(parts_, FileHandle::Of(handle).file(),
-                             {range.offset, range.offset + range.length}, may_be_fault);
+    return mapped_holes_.AdmitRead(FileHandle::Of(handle).file(),
+                                   {range.offset, range.offset + range.length}, may_be_fault);
   }
   void End() override {
     std::call_once(end_once_, [this] { EndSession(); });
@@ -523,7 +532,7 @@ class Mount final : public MountedFileSystem {
   HeldJobs held_{parts_, file_operations_, write_back_};
   SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_, power_, held_};
   InterruptedJobs interrupted_{parts_, write_back_, incomplete_};
-  CachedHoleCheck cached_holes_{parts_, pool_};
+  MappedHoles mapped_holes_{parts_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, command_timeout_,
                              std::bind_front(&InterruptedJobs::HoldsJob, &interrupted_)};
@@ -747,7 +756,12 @@ Result<Entry> Mount::GetAttributes(InodeId inode) {
 }
 
 Result<Mount::Opened> Mount::Open(const Identity& who, InodeId inode, int flags) {
-  const auto leased = [&] { return Added(who, file_operations_.Open(who, inode, flags)); };
+  const auto leased = [&] {
+    Result<Opened> opened = Added(who, file_operations_.Open(who, inode, flags));
+    if (opened && mapped_holes_.IsRestricted(FileHandle::Of(opened->file).file()))
+      opened->entry.keep_cache = false;
+    return opened;
+  };
   if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0) return leased();
   // After this error the kernel looks the whole path up again.
   if (peeked_.ForgetIfThawed(inode))

@@ -400,6 +400,12 @@ class MountedFileSystem {
   // Sends the batched closes of written files. If the mount died first, those files would count as
   // abandoned instead of complete.
   virtual Status ReportCloses(Deadline /*deadline*/) { return OkStatus(); }
+  // Syncs the file that is about to get this name, if that makes it a job. Link() and Rename() do
+  // so themselves.
+  virtual Status SyncBeforeNaming(InodeId /*directory*/, std::string_view /*name*/,
+                                  const std::function<Result<Entry>()>& /*look_up*/) {
+    return OkStatus();
+  }
   // Returns whether a chunkserver has acknowledged a write within this time.
   virtual bool HasWrittenWithin(Duration /*time*/) { return false; }
   // Returns what was lost at or below the inode since this user last asked about it.

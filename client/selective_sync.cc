@@ -219,12 +219,35 @@ Status SelectiveSync::SyncWritesOfOtherMounts(InodeId file, bool becomes_job) {
   return becomes_job && held_.HoldIfSlow(found, writer) ? OkStatus() : writer.Sync();
 }
 
-// Another link of the file may be a job. A small file is committed with its inode.
+// Another link of the file may be a job, and another mount may have moved it into a queue, or
+// renamed it there. That has recalled the lease.
+bool SelectiveSync::MayBeJob(FileWriter& writer) {
+  const KnownNames& names = mount_.session.names();
+  if (names.IsJob(writer.id()) || writer.CommittedAttributes().links() > 1) return true;
+  InodeId directory = writer.Directory();
+  if (!writer.HasLease() && mount_.cache.IsRenewed()) {
+    std::optional<v1::EntryResponse> file = mount_.cache.Find(writer.id());
+    if (!file || file->directory() == 0) {
+      const Deadline deadline = Deadline::After(std::chrono::seconds(2));
+      auto fetched = mount_.metadata.FetchOpenFile(writer.id(), writer.session(), deadline);
+      if (!fetched) return true;
+      file = *std::move(fetched);
+    }
+    if (file->attributes().links() > 1) return true;
+    directory = DirectoryOf(*file);
+  }
+  // Seeing the attributes of a queue makes it known.
+  if (directory != kNoDirectory && directory != names.OnlyPlaceOf(writer.id()).first &&
+      mount_.cache.IsRenewed())
+    std::ignore = files_.GetAttributes(directory);
+  return names.IsQueue(directory);
+}
+
+// A small file is committed with its inode.
 Status SelectiveSync::SyncIfJob(FileWriter& writer) {
   if (!writer.NeedsSync()) return OkStatus();
-  if (!mount_.session.names().IsJob(writer.id()) && writer.CommittedAttributes().links() <= 1)
-    return OkStatus();
   if (writer.Size() <= kMaxInlineBytes && writer.CommittedChunks().empty()) return OkStatus();
+  if (!MayBeJob(writer)) return OkStatus();
   RETURN_IF_ERROR(writer.Flush());
   if (writer.Unsynced().HasOwnWrites()) RETURN_IF_ERROR(writer.Sync());
   return incomplete_.StoreMarks(Deadline::After(mount_.options.timeout),

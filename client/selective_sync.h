@@ -54,6 +54,7 @@ class SelectiveSync {
   bool MayBeBelow(InodeId file, InodeId top, const std::vector<InodeId>& moved) const;
   bool HasEpochChanged(const FileWriter& writer, ByteRange bytes) const;
   Status SyncWritesOfOtherMounts(InodeId file, bool becomes_job = false);
+  bool MayBeJob(FileWriter& writer);
   bool IsKnownBelow(InodeId file, InodeId top) const;
 
   const MountParts& mount_;

@@ -69,6 +69,24 @@ void NoteMovedBySteps(fuse_req_t request, const Identity& who, InodeId directory
   }
 }
 
+// As with rename(2) and link(2), a file is synced before it becomes a job. A sequential name is
+// incomplete, and may be empty.
+Status SyncNewJobs(MountedFileSystem& files, const Identity& who, InodeId directory,
+                   const v1::TransactRequest& transaction) {
+  const auto sync = [&](const std::string& source, const std::string& target) {
+    const size_t name = target.rfind('/') + 1;
+    const Result<Entry> parent = LookUpBelow(files, who, directory, target.substr(0, name));
+    return files.SyncBeforeNaming(parent ? InodeId(parent->attributes.st_ino) : directory,
+                                  target.substr(name),
+                                  [&] { return LookUpBelow(files, who, directory, source); });
+  };
+  for (const v1::Step& step : transaction.steps()) {
+    if (!step.source().empty()) RETURN_IF_ERROR(sync(step.source(), step.path()));
+    if (step.kind() == v1::Step::EXCHANGE) RETURN_IF_ERROR(sync(step.path(), step.source()));
+  }
+  return OkStatus();
+}
+
 // The transaction itself reports a malformed request or an outage.
 Status PrepareContents(fuse_req_t request, const Identity& who, InodeId directory,
                        std::string_view bytes) {
@@ -85,6 +103,7 @@ Status PrepareContents(fuse_req_t request, const Identity& who, InodeId director
   if (std::ranges::any_of(transaction.steps(), has_source)) {
     NoteMovedBySteps(request, who, directory, transaction);
     AwaitReleases(request);
+    RETURN_IF_ERROR(SyncNewJobs(FileSystemOf(request), who, directory, transaction));
     (void)FileSystemOf(request).ReportCloses(Deadline::After(std::chrono::seconds(2))).ok();
   }
   return OkStatus();

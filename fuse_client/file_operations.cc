@@ -96,9 +96,9 @@ void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
 
 // If read-ahead is refused, the kernel asks for single pages while their thread waits.
 Status AdmitPages(fuse_req_t request, size_t size, off_t offset, const fuse_file_info* file) {
-  if ((file->flags & (O_ACCMODE | O_DIRECT)) != O_RDWR) return OkStatus();
-  const auto may_be_fault = [size] {
-    return MayBeInPageFault(KernelLink::CallingThread(),
+  const auto may_be_fault = [size, file] {
+    return (file->flags & (O_ACCMODE | O_DIRECT)) == O_RDWR &&
+           MayBeInPageFault(KernelLink::CallingThread(),
                             std::cmp_less_equal(size, ::getpagesize()));
   };
   return FileSystemOf(request).AdmitMappedPages({FileOf(file), static_cast<uint64_t>(offset), size},

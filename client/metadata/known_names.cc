@@ -90,9 +90,13 @@ bool KnownNames::IsJob(InodeId file) const {
   return queues_.contains(ParentOf(file)) && !places_.at(file).name.starts_with('.');
 }
 
-bool KnownNames::MakesJob(InodeId directory, std::string_view name) const {
+bool KnownNames::IsQueue(InodeId directory) const {
   absl::MutexLock lock(&mu_);
-  return queues_.contains(directory) && !name.starts_with('.');
+  return queues_.contains(directory);
+}
+
+bool KnownNames::MakesJob(InodeId directory, std::string_view name) const {
+  return IsQueue(directory) && !name.starts_with('.');
 }
 
 void KnownNames::Mark(InodeId file) {

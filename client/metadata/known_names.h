@@ -31,6 +31,7 @@ class KnownNames {
   void NoteQueue(InodeId directory);
   // Returns whether the file was last seen in a queue, under a name that makes it a job.
   bool IsJob(InodeId file) const;
+  bool IsQueue(InodeId directory) const;
   bool MakesJob(InodeId directory, std::string_view name) const;
 
   void Mark(InodeId file);

@@ -183,6 +183,7 @@ class FileWriter final : public ReadableFile {
   void OnCreated(bool committed);
   // The file counts for the quotas of this directory. With 0 the leader is asked when it matters.
   void SetDirectory(InodeId directory);
+  InodeId Directory() const;  // It is current while the mount has the write lease.
   // An earlier handle of this session left the intent tainted.
   void InheritTaintedIntent();
   void InheritUnsynced(const UnsyncedChunks& chunks);

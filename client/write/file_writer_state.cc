@@ -159,6 +159,11 @@ void FileWriter::SetDirectory(InodeId directory) {
   charges_.set_directory(directory);
 }
 
+InodeId FileWriter::Directory() const {
+  absl::MutexLock lock(&mu_);
+  return charges_.directory();
+}
+
 void FileWriter::InheritTaintedIntent() {
   absl::MutexLock lock(&mu_);
   intent_.Begin();

@@ -21,6 +21,7 @@ class QuotaCharges {
 
   // The file counts towards the quotas of this directory; 0 if it is unknown.
   void set_directory(InodeId directory) { directory_ = directory; }
+  InodeId directory() const { return directory_; }
 
   QuotaNeed NeedOf(ByteRange bytes) const;
   // Charges the next write, from `prepaid` if that suffices. Returns false if neither it nor the

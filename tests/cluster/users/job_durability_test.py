@@ -193,6 +193,44 @@ def a_published_tree_is_synced_wherever_its_files_were_last_seen():
         c.resume("chunk", 1)
 
 
+def the_close_syncs_a_file_that_another_mount_has_made_a_job():
+    write = """exec python3 -uc 'import os, sys; file = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+for _ in range(2): print(os.write(file, bytes(50000))); input()
+os.close(file)' """
+    commands = {"a": "mv a q", "q/.b": "mv q/.b q/b", "c": "ln c q", "d": "mv d plain"}
+    with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _):
+        script_as(c, ADA, "cairn queue create q; mkdir plain")
+        for name, command in commands.items():
+            with started_as(c, ADA, write + name, point) as writer:
+                writer.stdout.readline()
+                script_as(c, ADA, command)
+                print(file=writer.stdin, flush=True)
+                writer.stdout.readline()
+                script_as(c, ADA, "find . -type f -exec cat {} + >/dev/null")  # It sends the data.
+                c.pause("chunk", 1)
+                errors = writer.communicate("\n", timeout=60)[1]
+                assert ("Errno" in errors) == (name != "d"), (name, errors)
+            c.resume("chunk", 1)
+            script_as(c, ADA, "cairn sync .", point)
+
+
+def an_exchange_or_a_transaction_adds_no_unsynced_job():
+    exchange = """python3 -c 'import ctypes
+assert ctypes.CDLL(None).renameat2(-100, b"q/old", -100, b"a", 2) == 0'"""
+    with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "rw") as (point, _), \
+            contextlib.ExitStack() as stack:
+        script_as(c, ADA, "cairn queue create q; touch q/old; seq 9000 | tee a >b", point)
+        for name in "ab":  # As above.
+            stack.enter_context(open(point / name))
+            (c.mount / name).read_bytes()
+        c.pause("chunk", 1)
+        script_as(c, ADA, f"{exchange}; cairn txn --no-sync --rename b q/new", point)
+        queue = cairn.Queue(c.mount / "q")
+        assert queue.status().writing == 2
+        c.resume("chunk", 1)
+        wait_until(lambda: queue.status().ready == 2, 60, "the synced jobs to become ready")
+
+
 def a_python_transaction_syncs_in_a_renamed_directory():
     with shared_host(chunkservers=1, copies=1) as c, extra_mount(c, "timeout=3s") as (point, _):
         script_as(c, ADA, "mkdir old", point)
@@ -251,6 +289,8 @@ if __name__ == "__main__":
          a_job_syncs_a_moved_file_that_its_mount_may_not_read,
          a_job_syncs_what_its_transactions_move,
          a_published_tree_is_synced_wherever_its_files_were_last_seen,
+         the_close_syncs_a_file_that_another_mount_has_made_a_job,
+         an_exchange_or_a_transaction_adds_no_unsynced_job,
          a_python_transaction_syncs_in_a_renamed_directory,
          idle_children_do_not_keep_a_lock_whose_sync_has_timed_out,
          a_published_file_is_synced_whatever_its_age_and_path)
