@@ -19,8 +19,8 @@ namespace {
 // Searches one tree. Returns false if each of its two methods needs more than `rows` rows.
 class ForeignLinkSearch {
  public:
-  ForeignLinkSearch(const ReadView& view, InodeId top, uint32_t uid)
-      : view_(view), top_(top), uid_(uid) {}
+  ForeignLinkSearch(const ReadView& view, InodeId top, const v1::Caller& caller)
+      : view_(view), top_(top), caller_(caller) {}
 
   Result<bool> Run(size_t rows) {
     const Result<bool> is_finished = ScanAllHardLinks(rows);
@@ -60,23 +60,32 @@ class ForeignLinkSearch {
 
   Status CheckFile(InodeId inode) const {
     ASSIGN_OR_RETURN(const v1::InodeRecord file, LoadInode(view_, inode));
-    if (IsDirectory(file) || file.attributes().links() < 2 || file.attributes().uid() == uid_)
-      return OkStatus();
+    if (IsDirectory(file) || file.attributes().links() < 2) return OkStatus();
     ASSIGN_OR_RETURN(const std::vector<InodeId> parents, FindAllParents(view_, file));
     const auto is_inside = [this](InodeId at) {
       return LiesInTree(view_, at, top_).value_or(false);
     };
     if (std::ranges::all_of(parents, is_inside) || std::ranges::none_of(parents, is_inside))
       return OkStatus();
+    uint32_t other = file.attributes().uid();
+    // Another user could neither remove such a link nor the directories above it.
+    for (const InodeId parent : parents) {
+      if (other != caller_.uid() || is_inside(parent)) continue;
+      const Result<v1::InodeRecord> directory = LoadDirectory(view_, parent);
+      if (directory && directory->attributes().uid() != 0 &&
+          !CheckAccess(directory->attributes(), caller_, kMayWrite).ok())
+        other = directory->attributes().uid();
+    }
+    if (other == caller_.uid()) return OkStatus();
     return Status::Error(ErrorCode::kPermission,
-                         "a file of user {} has hard links inside and outside the tree, and would "
+                         "a file {} user {} has hard links inside and outside the tree, and would "
                          "be frozen under all its names: replace it with a copy ('find -inum {}')",
-                         file.attributes().uid(), inode);
+                         other == file.attributes().uid() ? "of" : "linked by", other, inode);
   }
 
   const ReadView& view_;
   const InodeId top_;
-  const uint32_t uid_;
+  const v1::Caller& caller_;
   Status found_;
 };
 
@@ -122,15 +131,15 @@ Result<bool> CheckFreezes(const ReadView& view, const v1::TransactRequest& reque
     if (!is_own || !IsDirectory(*top)) continue;
     RETURN_IF_ERROR(CheckNoBarrierInside(view, request, *top));
     if (IsRoot(request.caller())) continue;
-    ForeignLinkSearch search(view, InodeId(top->attributes().inode()), request.caller().uid());
+    ForeignLinkSearch search(view, InodeId(top->attributes().inode()), request.caller());
     Result<bool> is_finished = search.Run(rows);
     if (is_finished != true) return is_finished;
   }
   return true;
 }
 
-Status RecheckForeignLinks(const ReadView& view, InodeId top, uint32_t uid) {
-  return internal::StatusOf(ForeignLinkSearch(view, top, uid).Run(kRowsCheckedAtOnce));
+Status RecheckForeignLinks(const ReadView& view, InodeId top, const v1::Caller& caller) {
+  return internal::StatusOf(ForeignLinkSearch(view, top, caller).Run(kRowsCheckedAtOnce));
 }
 
 }  // namespace cairn

@@ -1,5 +1,5 @@
 // Refuses a freeze that would bind files outside the caller's own tree: those below another mount,
-// and those of other users that have hard links elsewhere (decision 0061).
+// and those with hard links elsewhere that are another user's (decision 0061).
 #pragma once
 
 #include "cairn/v1/transaction.pb.h"
@@ -16,6 +16,6 @@ Result<bool> CheckFreezes(const ReadView& view, const v1::TransactRequest& reque
 
 // Catches a link that was made after that check, as far as the thread that applies the log can
 // afford to search.
-Status RecheckForeignLinks(const ReadView& view, InodeId top, uint32_t uid);
+Status RecheckForeignLinks(const ReadView& view, InodeId top, const v1::Caller& caller);
 
 }  // namespace cairn

@@ -63,6 +63,16 @@ Result<UsedInodes> FindUsedInodes(const MetadataTransaction& txn) {
   return used;
 }
 
+bool MayListDownTo(TransactionRun& run, InodeId top, InodeId directory) {
+  for (uint32_t rights = kMayRead; directory != InodeId(); rights = kMayExecute) {
+    const Result<v1::InodeRecord> at = LoadDirectory(run.txn(), directory);
+    if (!at || !CheckAccess(at->attributes(), run.caller(), rights).ok()) return false;
+    if (directory == top || directory == kRootInode) return true;
+    directory = InodeId(at->parent());
+  }
+  return false;
+}
+
 // REQUIRES: the top is marked.
 Status CheckTreeIsAtRest(TransactionRun& run, InodeId top) {
   ASSIGN_OR_RETURN(const UsedInodes used, FindUsedInodes(run.txn()));
@@ -78,8 +88,12 @@ Status CheckTreeIsAtRest(TransactionRun& run, InodeId top) {
   }
   if (!delegated.empty()) return {ErrorCode::kBusy, "a mount keeps changing the tree"};
   if (written.empty() || MetaBugIs(MetaBug::kFreezesWriters)) return OkStatus();
-  return Status::Error(ErrorCode::kTextBusy, "the file {} in the tree is being written{}",
-                       Printable(written.front().name()),
+  const v1::InodeRecord& file = written.front();
+  const bool is_shown = run.txn().state().cluster_version() < kSharedHostsClusterVersion ||
+                        MayListDownTo(run, top, InodeId(file.parent()));
+  return Status::Error(ErrorCode::kTextBusy, "{} in the tree is being written{}",
+                       is_shown ? "the file " + Printable(file.name())
+                                : fmt::format("a file of user {}", file.attributes().uid()),
                        written.size() > 1 ? " (among others)" : "");
 }
 
@@ -141,7 +155,7 @@ Status RunFreeze(TransactionRun& run, const v1::Step& step, v1::StepResult& resu
   }
   RETURN_IF_ERROR(CheckNotFrozen(run.txn(), top));
   if (!IsRoot(run.caller()) && run.txn().state().cluster_version() >= kSharedHostsClusterVersion)
-    RETURN_IF_ERROR(RecheckForeignLinks(run.txn(), id, run.caller().uid()));
+    RETURN_IF_ERROR(RecheckForeignLinks(run.txn(), id, run.caller()));
   v1::FreezeRecord freeze;
   freeze.set_serial(NewFreezeSerial(run.txn()));
   freeze.set_notice_seconds(step.seconds());
@@ -156,6 +170,12 @@ Status RunThaw(TransactionRun& run, const v1::Step& step, v1::StepResult& result
   ASSIGN_OR_RETURN(v1::FreezeRecord freeze, LoadOwnFreeze(run, top));
   const InodeId id(top.attributes().inode());
   result.set_inode(id.value);
+  // Root takes the freeze over, so that its user cannot cancel the thaw.
+  if (IsRoot(run.caller()) && freeze.uid() != 0 &&
+      run.txn().state().cluster_version() >= kSharedHostsClusterVersion) {
+    freeze.set_uid(0);
+    run.txn().Put(schema::FreezeKey(id), freeze);
+  }
   if (freeze.thaw_id() != 0) return OkStatus();
   freeze.set_thaw_id(NewFreezeSerial(run.txn()));
   run.txn().Put(schema::FreezeKey(id), freeze);

@@ -266,6 +266,15 @@ Status RunKeep(TransactionRun& run, const v1::Step& step, v1::StepResult& result
   if (old && (old->directory() != place.directory.value || old->name() != place.name)) {
     return {ErrorCode::kExists, "another hard link to the file has a time to live"};
   }
+  // The expiry outlasts the caller's rights. Only an open descriptor for writing does so too.
+  const bool may_destroy = IsOwner(inode.attributes(), run.caller()) ||
+                           IsOwner(parent.attributes(), run.caller()) ||
+                           CheckAccess(inode.attributes(), run.caller(), kMayWrite).ok();
+  if (!may_destroy && !old && step.seconds() != 0 &&
+      txn.state().cluster_version() >= kSharedHostsClusterVersion) {
+    return {ErrorCode::kAccessDenied,
+            "setting a time to live on another user's file requires write permission on it"};
+  }
   result.set_inode(place.inode.value);
   v1::LifeRecord life = LifeAt(place);
   life.set_due_ms(MillisecondsAfter(run.command().time(), step.seconds()));

@@ -89,7 +89,9 @@ Result<InodeId> FindDeadLetters(TransactionRun& run, InodeId directory) {
   const std::string aside = fmt::format("{}.{}", kDeadLetters, place.inode.value);
   ASSIGN_OR_RETURN(const auto taken, FindEntry(run.txn(), directory, aside));
   ASSIGN_OR_RETURN(const v1::InodeRecord other, LoadInode(run.txn(), place.inode));
-  if (taken || !CheckNotFrozen(run.txn(), other).ok()) return InodeId();
+  // The top of a frozen tree can be renamed, unless the queue is frozen too.
+  const bool is_frozen_top = other.attributes().frozen_top() != 0;
+  if (taken || !CheckNotFrozen(run.txn(), is_frozen_top ? queue : other).ok()) return InodeId();
   RETURN_IF_ERROR(run.Rename(place, {directory, aside, InodeId()}));
   ASSIGN_OR_RETURN(queue, LoadDirectory(run.txn(), directory));
   return MakeDeadLetters(run, std::move(queue));

@@ -58,6 +58,38 @@ def a_freeze_binds_no_file_of_a_colleague_and_is_listed():
         assert "cannot access" in script_as(c, ADA, "cairn where outside").stdout
 
 
+def a_freeze_neither_pins_nor_names_what_is_private_to_a_colleague():
+    with shared_host() as c:
+        script_as(c, ADA, "mkdir -m 777 set; echo a >set/data; chmod 666 set/data")
+        script_as(c, BEN, "mkdir -m 700 own set/private; ln set/data own")
+        assert f"linked by user {BEN}" in refusal_of(c, ADA, "cairn freeze set")
+        with started_as(c, BEN, "rm own/data; exec 3>set/private/secret; seq 9000 >&3; echo; "
+                                "exec cat >&3") as writer:
+            writer.stdout.readline()
+            errors = refusal_of(c, ADA, "cairn freeze set")
+            assert f"a file of user {BEN}" in errors and "secret" not in errors, errors
+
+
+def a_user_cannot_cancel_the_thaw_of_root_or_block_dead_letters():
+    with shared_host() as c:
+        script_as(c, ADA, "cairn queue create q --attempts 1; chmod 777 q; cairn queue put q x")
+        script_as(c, BEN, "mkdir own q/.dead; cairn freeze own; cairn freeze q/.dead")
+        script_as(c, 0, "cairn thaw own --no-wait")
+        assert "user 0" in refusal_of(c, BEN, "cairn freeze own --notice 1h")
+        script_as(c, ADA, "cairn queue work q --until-empty -- false")
+        wait_until(lambda: any((c.mount / "q/.dead").iterdir()), 20, "the dead letter to move")
+
+
+def a_time_to_live_needs_a_right_that_outlasts_a_chmod():
+    with shared_host() as c:
+        script_as(c, ADA, "mkdir -m 777 team; cd team; touch own shared; chmod 666 shared")
+        renew = "cairn put --renew --ttl 1h team/"
+        assert "write permission" in refusal_of(c, BEN, renew + "own")
+        script_as(c, BEN, renew + "shared")
+        script_as(c, ADA, renew + "own")
+        script_as(c, BEN, renew + "own")
+
+
 def snapshots_and_restores_bypass_no_quota():
     with shared_host() as c:
         script_as(c, ADA, "mkdir -p above/data plain; mkdir -m 777 inbox; sync .")
@@ -140,6 +172,28 @@ def a_mapping_that_was_read_first_is_stopped_by_the_quota_too():
         assert filled.returncode == -signal.SIGBUS
 
 
+def reading_each_page_before_storing_into_it_is_stopped_too():
+    fill = """ulimit -c 0; truncate -s 1G sparse; exec python3 -c 'import mmap, os
+for start in range(0, 1 << 30, 8 << 20):
+    with open("sparse", "rb") as reader, open("sparse", "r+b") as writer:
+        os.pread(reader.fileno(), 8 << 20, start)
+        with mmap.mmap(writer.fileno(), 8 << 20, offset=start) as mapping:
+            mapping.write(b"x" * (8 << 20))
+    print((start >> 20) + 8, flush=True)'"""
+    with shared_host() as c:
+        c.cairn("quota", "set", "--user", ADA, "--bytes", "20M")
+        for _ in range(5):
+            filled = script_as(c, ADA, fill, check=False)
+            assert filled.returncode != 0
+        stored = int(filled.stdout.split()[-1])
+        print(f"{stored} MiB were stored under a quota of 20")
+        assert stored < 400 + 256 + 16  # As above, plus the tolerance and two steps.
+        script_as(c, BEN, "truncate -s 9M own; cat 0<>own >/dev/null")
+        c.cairn("quota", "set", "--user", ADA, "--bytes", "2G")
+        wait_until(lambda: script_as(c, ADA, "tail -c 9M 0<>sparse", check=False).returncode == 0,
+                   20, "the holes to be readable again")
+
+
 def a_put_keeps_the_rights_of_named_users():
     with shared_host() as c:
         for lines in (1, 9000):
@@ -151,10 +205,14 @@ def a_put_keeps_the_rights_of_named_users():
 if __name__ == "__main__":
     main(an_export_gets_neither_earlier_trash_nor_the_administrators_snapshots,
          a_freeze_binds_no_file_of_a_colleague_and_is_listed,
+         a_freeze_neither_pins_nor_names_what_is_private_to_a_colleague,
+         a_user_cannot_cancel_the_thaw_of_root_or_block_dead_letters,
+         a_time_to_live_needs_a_right_that_outlasts_a_chmod,
          snapshots_and_restores_bypass_no_quota,
          a_mapping_gets_sigbus_beyond_its_quota_and_keeps_its_pages,
          a_worker_leaves_the_jobs_that_it_may_not_remove,
          waiting_commands_of_one_user_do_not_delay_another,
          no_command_prints_the_escape_sequences_of_a_name,
          a_mapping_that_was_read_first_is_stopped_by_the_quota_too,
+         reading_each_page_before_storing_into_it_is_stopped_too,
          a_put_keeps_the_rights_of_named_users)
