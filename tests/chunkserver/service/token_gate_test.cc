@@ -72,6 +72,14 @@ TEST_F(TokenGateTest, LetsInWhoHasAToken) {
   EXPECT_EQ(gate_.key_known(), 3u);
 }
 
+TEST_F(TokenGateTest, ASyncTokenNeitherReadsNorWrites) {
+  v1::TokenClaims claims = Claims();
+  claims.set_rights(kTokenSync);
+  EXPECT_EQ(Ask(Seal(claims), kTokenRead | kTokenWrite | kTokenSync), ErrorCode::kOk);
+  EXPECT_EQ(Ask(Seal(claims), kTokenRead), ErrorCode::kTokenRefused);
+  EXPECT_EQ(Ask(Seal(claims), kTokenWrite), ErrorCode::kTokenRefused);
+}
+
 TEST_F(TokenGateTest, AWriteNamesNoLaterGenerationThanItsToken) {
   v1::TokenClaims claims = Claims();
   claims.set_generation(5);

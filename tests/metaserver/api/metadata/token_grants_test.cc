@@ -86,6 +86,18 @@ TEST_F(MetadataTokensTest, LookupsAnswerNone) {
   EXPECT_TRUE(Lookup("x")->token().empty());
 }
 
+TEST_F(MetadataTokensTest, ASyncTokenGainsNoRightsByRenewal) {
+  v1::GetAttributesRequest request;
+  request.set_inode(Create("x", session_).attributes().inode());
+  request.set_session(session_);
+  request.set_to_read(true);
+  request.set_wants_sync_token(true);
+  const auto entry = Ask<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request);
+  ASSERT_TRUE(entry.has_value());
+  EXPECT_EQ(ClaimsOf(entry->token()).rights(), kTokenSync);
+  EXPECT_EQ(ClaimsOf(Renew(session_, {entry->token()})->tokens(0)).rights(), kTokenSync);
+}
+
 TEST_F(MetadataTokensTest, AnOldTokenIsRenewedWithItsRights) {
   const std::string old = Create("x", session_).token();
   const std::string reader = Open(ClaimsOf(old).inode(), session_, O_RDONLY)->token();
