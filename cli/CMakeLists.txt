@@ -17,7 +17,7 @@ cairn_library(cairn_cli
     coordination/contents.cc coordination/freeze.cc coordination/get_put.cc
     coordination/guarded_command.cc coordination/lock_run.cc coordination/queue_verbs.cc
     coordination/job_failure.cc coordination/lock_file.cc coordination/output_tail.cc
-    coordination/leftovers.cc coordination/process_table.cc
+    coordination/leftovers.cc coordination/process_table.cc coordination/worker_backoff.cc
     coordination/process_tree.cc coordination/worker_pool.cc files/frozen_trees.cc jobs/postgres_parts.cc
     coordination/queue_work.cc coordination/register.cc coordination/transaction_caller.cc
     coordination/transaction_paths.cc coordination/transaction_text.cc coordination/txn.cc

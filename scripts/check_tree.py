@@ -32,6 +32,7 @@ COVERED_BY = {
                     "tests/cluster/monitoring/doctor_test.py"),
     # These need a kernel and several servers.
     "cli/files/resolved_path.cc": "tests/cluster/users/command_rights_test.py",
+    "cli/coordination/worker_backoff.cc": "tests/cluster/users/workers_test.py",
     "client/unleased/peek_channel.cc": "tests/cluster/caching/frozen_test.py",
     "client/unleased/peeked_tree.cc": "tests/cluster/caching/frozen_test.py",
     "client/unleased/promises.cc": "tests/cluster/caching/frozen_test.py",

@@ -63,8 +63,8 @@ struct JobAttempt {
 
 class QueueWorker {
  public:
-  QueueWorker(const WorkOptions& options, const Console& console)
-      : options_(options), console_(console) {}
+  QueueWorker(const WorkOptions& options, const Console& console, WorkerBackoff backoff)
+      : options_(options), console_(console), backoff_(std::move(backoff)) {}
 
   // Whatever an earlier descriptor had taken goes back into the queue.
   Status Open() {
@@ -107,6 +107,8 @@ class QueueWorker {
     ASSIGN_OR_RETURN(const v1::StepResult job, owner_.Run(take));
     if (job.inode() == 0) {
       ASSIGN_OR_RETURN(const bool has_job, AwaitJob());
+      if (options_.outlasts_outages())
+        backoff_.Yield([&] { return queue_.FetchQueue().value_or(v1::QueueStatus()).ready() > 0; });
       return has_job ? std::nullopt : std::optional(ExitCode::kOk);
     }
     const HeldSignals signals;
@@ -421,8 +423,9 @@ class QueueWorker {
   std::string results_prefix_;
 };
 
-Result<ExitCode> RunOneWorker(const WorkOptions& options, const Console& console) {
-  QueueWorker worker(options, console);
+Result<ExitCode> RunOneWorker(const WorkOptions& options, const Console& console,
+                              const WorkerBackoff& backoff) {
+  QueueWorker worker(options, console, backoff);
   RETURN_IF_ERROR(worker.Open());
   for (Status status;;) {
     if (status.ok()) {
@@ -443,10 +446,12 @@ Result<ExitCode> RunOneWorker(const WorkOptions& options, const Console& console
 }
 
 Result<ExitCode> RunQueueWork(const WorkOptions& options, const Console& console) {
-  if (options.jobs == 1) return RunOneWorker(options, console);
-  RETURN_IF_ERROR(QueueWorker(options, console).Open());  // A wrong option is reported once.
+  ASSIGN_OR_RETURN(const WorkerBackoff backoff, WorkerBackoff::Create());
+  if (options.jobs == 1) return RunOneWorker(options, console, backoff);
+  RETURN_IF_ERROR(
+      QueueWorker(options, console, backoff).Open());  // A wrong option is reported once.
   return RunWorkerProcesses(options.jobs, [&] {
-    const Result<ExitCode> code = RunOneWorker(options, console);
+    const Result<ExitCode> code = RunOneWorker(options, console, backoff);
     if (!code) PrintFailure(code.error(), ExitCodeOf(code.error()), options.json, console);
     console.out.flush();
     return code ? *code : ExitCodeOf(code.error());

@@ -2,40 +2,33 @@
 // fails at once, and would use up the attempts of every job before a healthy worker gets to it.
 #pragma once
 
-#include <algorithm>
-#include <thread>
-#include <utility>
+#include <atomic>
+#include <memory>
 
 #include "absl/functional/function_ref.h"
-#include "common/clock.h"
+#include "common/status.h"
 
 namespace cairn {
 
-// Thread-compatible.
+// Forked processes share the count of consecutive failures. Thread-compatible.
 class WorkerBackoff {
  public:
-  void OnSuccess() { failures_ = 0; }
-  void OnFailure() { ++failures_; }
+  static Result<WorkerBackoff> Create();
+
+  void OnSuccess() { *failures_ = 0; }
+  void OnFailure() { ++*failures_; }
   // The failure that follows is for lack of space, which would fail the next job too.
   void OnShortage() { lacks_space_ = true; }
 
   // Pauses after consecutive failures. Without a shortage, the jobs may be at fault, so it pauses
   // only while other workers serve the queue.
-  void Wait(absl::FunctionRef<bool()> are_others_working) {
-    const bool lacks_space = std::exchange(lacks_space_, false);
-    if (failures_ == std::exchange(paused_at_, failures_) || failures_ < kFailuresBeforePause)
-      return;
-    const int doublings = std::min(failures_ - kFailuresBeforePause, kMaxDoublings);
-    for (int step = 0; step < 1 << doublings && (lacks_space || are_others_working()); ++step)
-      std::this_thread::sleep_for(kStep);
-  }
+  void Wait(absl::FunctionRef<bool()> are_others_working);
+  // Leaves a new job to idle workers for some seconds if the last one has failed. The leader wakes
+  // the worker that has become idle last, and others if that one does not take the job.
+  void Yield(absl::FunctionRef<bool()> is_job_ready) const;
 
  private:
-  static constexpr int kFailuresBeforePause = 3;
-  static constexpr int kMaxDoublings = 6;
-  static constexpr Duration kStep = std::chrono::milliseconds(500);
-
-  int failures_ = 0;
+  std::shared_ptr<std::atomic<int>> failures_;
   int paused_at_ = 0;  // Each failure causes one pause, however often the worker looks for a job.
   bool lacks_space_ = false;
 };

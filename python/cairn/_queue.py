@@ -21,6 +21,8 @@ from ._mount import PAUSE_AFTER_LOST_WAIT_SECONDS, Directory, Path
 from ._transaction import MOST_STEPS, Transaction, checked, transaction, whole_seconds
 from ._wire import Message
 
+_MAX_YIELD_SECONDS = 4
+
 
 @dataclasses.dataclass(frozen=True)
 class QueueStatus:
@@ -45,6 +47,17 @@ def _back_off(worker: Worker, deadline: float) -> bool:
         if (left := deadline - time.monotonic()) <= 0:
             return False
         time.sleep(min(left, PAUSE_SECONDS))
+    return True
+
+
+def _yield_to_idle_workers(worker: Worker, deadline: float) -> bool:
+    """Leaves a new job to others for some seconds if the last one has failed. Returns whether it
+    is still ready."""
+    end = min(deadline, time.monotonic() + min(worker.failures, _MAX_YIELD_SECONDS))
+    while (left := end - time.monotonic()) > 0:
+        time.sleep(min(left, PAUSE_SECONDS))
+        if not _has_job(worker.queue.call(FILES_GET_QUEUE, {})):
+            return False
     return True
 
 
@@ -160,6 +173,7 @@ class Queue:
                 is_ready = "token" not in taken and _has_job(worker.queue.call(FILES_GET_QUEUE, {}))
             elif (left := deadline - time.monotonic()) > 0:
                 is_ready = _has_job(worker.queue.wait(FILES_GET_QUEUE, {}, left))
+                is_ready = is_ready and _yield_to_idle_workers(worker, deadline)
             else:
                 return None
         scope = None

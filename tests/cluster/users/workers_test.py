@@ -4,11 +4,13 @@ import itertools
 import json
 import os
 import pathlib
+import select
 import signal
 import socket
 import subprocess
 
 from harness import is_running, main, wait_until
+from python_module import cairn
 from users.shared_host import ADA, BEN, refusal_of, script_as, shared_host, started_as
 
 # It says how many signals it has got by the end of its clean-up.
@@ -119,6 +121,29 @@ queue = cairn.Queue("q")
 failed = [job.release() for job in itertools.islice(iter(lambda: queue.take(1.5), None), 20)]
 assert 3 <= len(failed) <= 8, failed'""")
         script_as(c, BEN, "timeout 100 cairn queue work q --until-empty -- false")
+
+
+def is_drained(queue):
+    status = queue.status()
+    return status.ready + status.taken + status.delayed == 0
+
+
+def idle_failing_workers_leave_new_jobs_to_a_healthy_one():
+    in_python = """python3 -c 'import cairn
+for job in cairn.Queue("q"): print(flush=True); job.release()'"""
+    for failing in ("cairn queue work q -j 8 -- sh -c 'echo; false'", in_python):
+        with shared_host() as c:
+            script_as(c, ADA, "cairn queue create q; chmod 777 q; cairn queue put q 0")
+            with started_as(c, ADA, "exec cairn queue work q -- xargs") as good:
+                assert good.stdout.readline() == "0\n"
+                with started_as(c, BEN, "exec " + failing) as bad:
+                    queue = cairn.Queue(c.mount / "q")
+                    has_failed = False
+                    while not has_failed:
+                        queue.put_all(["job"] * 2)  # One wakes a failing worker.
+                        wait_until(lambda queue=queue: is_drained(queue), 60, "the jobs to end")
+                        has_failed = select.select([bad.stdout], [], [], 0)[0]
+                    assert queue.status().dead == 0
 
 
 def a_command_that_changes_its_user_can_open_its_output():
@@ -400,6 +425,7 @@ if __name__ == "__main__":
          results_that_do_not_fit_do_not_end_a_service,
          an_interrupted_command_is_trusted_only_if_it_is_declared_graceful,
          a_failing_worker_leaves_the_jobs_to_a_healthy_one,
+         idle_failing_workers_leave_new_jobs_to_a_healthy_one,
          a_command_that_changes_its_user_can_open_its_output,
          a_terminated_watch_ends_after_its_command,
          a_removed_or_hidden_directory_gives_no_second_holder,
