@@ -4,11 +4,13 @@
 
 #include <cerrno>
 #include <filesystem>
+#include <span>
 #include <sstream>
 
 #include "cli/files/resolved_path.h"
 #include "common/crc32c.h"
 #include "common/file.h"
+#include "common/hash.h"
 
 namespace cairn {
 namespace {
@@ -33,6 +35,20 @@ std::string WithoutEncoding(std::string_view text) {
   std::string plain(text);
   if (is_wide) std::erase(plain, '\0');
   return plain;
+}
+
+// Unlike ReplaceFile(), it does not sync the directory, which on Cairn fails or waits for unrelated
+// files. If the rename is lost, the older cursor only repeats some changes.
+Status AdvanceCursor(const std::string& path, const std::string& text) {
+  FileSystem& files = PosixFiles();
+  const std::string aside = path + "." + RandomHex(4) + ".tmp";
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, files.Open(aside, OpenMode::kCreateExclusive));
+  Status saved = file->Write(0, std::as_bytes(std::span(text)));
+  if (saved.ok()) saved = file->Sync();
+  if (saved.ok()) saved = files.Rename(aside, path);
+  if (saved.ok()) return file->Sync();
+  (void)files.Remove(aside).ok();
+  return saved;
 }
 
 }  // namespace
@@ -78,7 +94,9 @@ Status SaveCursor(const std::string& path, const FeedCursor& cursor) {
   std::error_code error;
   const std::filesystem::path target = ReachablePathOf(RealPathOf(path, error));
   if (error) return Status::Error(ErrorCode::kIoError, "{}: {}", path, error.message());
-  return ReplaceFile(PosixFiles(), target.string(), CursorText(cursor));
+  if (const uintmax_t size = std::filesystem::file_size(target, error); error || size == 0)
+    return ReplaceFile(PosixFiles(), target.string(), CursorText(cursor));
+  return AdvanceCursor(target.string(), CursorText(cursor));
 }
 
 }  // namespace cairn

@@ -1,5 +1,6 @@
 """The change feed of a directory."""
 
+import contextlib
 import dataclasses
 import errno
 import itertools
@@ -53,6 +54,15 @@ def _with_checksum(fields: bytes) -> bytes:
     return b"%s %08x" % (fields, crc ^ 0xFFFFFFFF)
 
 
+def _sync_directory(path: pathlib.Path) -> None:
+    with contextlib.suppress(PermissionError):
+        descriptor = os.open(path, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+
+
 class _Cursor:
     """It has the format of `cairn watch --cursor`, so either can go on where the other ended."""
 
@@ -84,6 +94,8 @@ class _Cursor:
             file.flush()
             os.fsync(file.fileno())
         fresh.replace(self.path)
+        if self.saved is None:  # Without its cursor, a watch would skip changes after a crash.
+            _sync_directory(self.path.parent)
         self.saved = place
 
 
