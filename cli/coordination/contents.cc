@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 #include <random>
 #include <tuple>
 
+#include "common/mount_request.h"
 #include "common/printable.h"
 
 namespace cairn {
@@ -77,6 +79,12 @@ Status CheckSpoolFile(int descriptor) {
                          place.f_type == NFS_SUPER_MAGIC;
   if (!is_remote || ::fdatasync(descriptor) == 0) return OkStatus();
   return Status::FromErrno(errno, "cannot sync the temporary file in $TMPDIR");
+}
+
+Status CheckInputIsComplete() {
+  if (::fgetxattr(STDIN_FILENO, kIncompleteAttribute, nullptr, 0) < 0) return OkStatus();
+  return Status::Error(ErrorCode::kIoError, "standard input is a file that has lost writes. {}",
+                       kIncompleteAdvice);
 }
 
 StagedContents::~StagedContents() {

@@ -26,6 +26,8 @@ Result<Descriptor> OpenSpoolFile();
 // Call it before reading the file back. Only a sync shows whether a network file system has lost
 // some of its bytes.
 Status CheckSpoolFile(int descriptor);
+// Fails if standard input is marked as incomplete (decision 0062). Call it after reading.
+Status CheckInputIsComplete();
 
 // It gives a put its contents. What does not fit into the step goes into a hidden file beside the
 // step's path, which is removed with this object unless the put has moved it.

@@ -159,6 +159,7 @@ Result<ExitCode> RunPutVerb(const PutOptions& options, const Console& console) {
   if (!options.renew) {
     RETURN_IF_ERROR(options.text ? contents.FillFromText(*options.text, step)
                                  : contents.FillFromDescriptor(STDIN_FILENO, step));
+    if (!options.text) RETURN_IF_ERROR(CheckInputIsComplete());
   }
   ASSIGN_OR_RETURN(const v1::TransactResponse response, caller.Transact(request));
   if (!response.has_succeeded()) {

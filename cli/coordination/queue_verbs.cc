@@ -95,6 +95,7 @@ Result<ExitCode> RunQueueCreate(const QueueOptions& options, const Console& cons
 // All lines are checked before the first becomes a job.
 Result<std::vector<std::string>> ReadJobLines() {
   ASSIGN_OR_RETURN(const std::string input, ReadAtMost(STDIN_FILENO, kMostBytesOfJobLines + 1));
+  RETURN_IF_ERROR(CheckInputIsComplete());
   if (input.size() > kMostBytesOfJobLines) {
     return Fail(ErrorCode::kTooLarge, "the input exceeds {}: submit it in smaller batches",
                 FormatBytes(kMostBytesOfJobLines));
@@ -150,6 +151,7 @@ Result<ExitCode> RunQueuePut(const QueueOptions& options, const Console& console
   StagedContents contents(caller.descriptor());
   RETURN_IF_ERROR(options.text ? contents.FillFromText(*options.text, put)
                                : contents.FillFromDescriptor(STDIN_FILENO, put));
+  if (!options.text) RETURN_IF_ERROR(CheckInputIsComplete());
   ASSIGN_OR_RETURN(const v1::TransactResponse response, caller.Transact(request));
   if (!response.has_succeeded()) {
     return ReportFailedCondition(request.conditions(0), options.json, console);
