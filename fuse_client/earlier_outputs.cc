@@ -56,6 +56,7 @@ bool EarlierOutputs::IsSuspect(const Entry& entry) const {
   if (!entry.is_incomplete)
     return includes_any_ && is_own && !files_.IsSettled(InodeId(entry.attributes.st_ino));
   const bool has_overflowed = includes_any_ && last_.job != 0;
+  if (entry.attributes.st_ino == lock_file_.value) return false;  // Its holder keeps examining it.
   if (lock_file_ != InodeId() && (is_own || has_overflowed) && !IsOlderThan(entry, lock_file_))
     return true;
   return includes_any_ && (is_own || IsQueued()) && !IsOlderThan(entry, job_file_);
@@ -89,7 +90,16 @@ bool EarlierOutputs::IsQueued() const {
 
 void EarlierOutputs::OnOpenedIncomplete(InodeId file) {
   const absl::MutexLock lock(&mu_);
+  if (!outputs_.contains(file)) only_read_.insert(file);
   outputs_[file] = std::max(outputs_[file], Use::kRead);
+}
+
+void EarlierOutputs::OnOpenedReadWrite(InodeId file) {
+  const absl::MutexLock lock(&mu_);
+  const auto output = outputs_.find(file);
+  if (output == outputs_.end() || output->second != Use::kRead) return;
+  output->second = Use::kReliedOn;
+  if (only_read_.erase(file) > 0) outputs_.erase(output);
 }
 
 void EarlierOutputs::OnModified(InodeId file) {
@@ -156,7 +166,7 @@ Result<LostFiles> EarlierOutputs::FindSkipped() {
   skipped.error = Status::Error(
       ErrorCode::kIoError, "{}. {}",
       has_read ? "the job has read incomplete files, so its outputs may be wrong"
-               : "an earlier run left incomplete files, and this one has skipped them",
+               : "this run has skipped incomplete files that an earlier one may have left",
       kDerivedFilesAdvice);
   return skipped;
 }

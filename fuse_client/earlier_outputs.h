@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,10 +36,12 @@ class EarlierOutputs {
 
   bool empty() const;
   bool Contains(InodeId file) const;
-  // These four are for calls by the job's processes.
+  // These five are for calls by the job's processes.
   void OnLookedUp(const Entry& entry);
   void OnListed(InodeId file);
   void OnOpenedIncomplete(InodeId file);
+  // Undoes OnOpenedIncomplete().
+  void OnOpenedReadWrite(InodeId file);
   // A log or a database stays marked, but the job that goes on writing it has not skipped it.
   void OnModified(InodeId file);
 
@@ -72,6 +75,7 @@ class EarlierOutputs {
   Attempt own_ ABSL_GUARDED_BY(mu_);
   bool forgets_count_ ABSL_GUARDED_BY(mu_) = false;
   std::map<InodeId, Use> outputs_ ABSL_GUARDED_BY(mu_);
+  std::set<InodeId> only_read_ ABSL_GUARDED_BY(mu_);  // No earlier attempt has written these.
 };
 
 }  // namespace cairn::fuse

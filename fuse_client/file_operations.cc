@@ -33,6 +33,8 @@ void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_
   if (is_writable && opened.entry.attributes.st_size == 0)
     ScopesOf(request).OnOpenedEmpty(InodeOf(inode), /*is_new=*/(file->flags & O_CREAT) != 0);
   if ((file->flags & O_ACCMODE) != O_RDWR) return;
+  if (opened.entry.is_incomplete)
+    ScopesOf(request).OnOpenedReadWrite(CallingActor(), InodeOf(inode));
   ScopesOf(request).OnOpenedMappable(file->fh, CallingActor(), InodeOf(inode));
 }
 
@@ -138,8 +140,8 @@ void Flush(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   const OpenFilePtr open = FileOf(file);
   const bool is_writable = HandleOf(file)->is_writable;
   if (!is_writable)
-    ScopesOf(request).OnClosedInput(CallingActor(), InodeOf(inode), HandleOf(file)->opened,
-                                    HandleOf(file)->was_read);
+    ScopesOf(request).OnClosedInput(file->fh, CallingActor(), InodeOf(inode),
+                                    HandleOf(file)->opened, HandleOf(file)->was_read);
   if (is_writable) ScopesOf(request).OnClosedOutput(InodeOf(inode));
   const Status flushed = files.Flush(open);
   files.locks().ReleaseOwner(open, file->lock_owner);

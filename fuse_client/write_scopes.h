@@ -64,8 +64,10 @@ class WriteScopes {
   // So does one that reads an incomplete file. These are for read-only descriptors. After a power
   // loss the close waits for the marks, because the job may remove the file next.
   void OnOpenedInput(Actor reader, const MountedFileSystem::Opened& opened);
-  void OnClosedInput(Actor reader, InodeId file, Moment opened, bool was_read);
+  void OnClosedInput(uint64_t handle, Actor reader, InodeId file, Moment opened, bool was_read);
   void OnIncompleteInput(Actor reader, InodeId file, Moment opened, bool was_read);
+  // An incomplete file that the job opens in this way is a database, and no input.
+  void OnOpenedReadWrite(Actor opener, InodeId file);
   // Marks a file that may be computed from lost bytes, before its close can announce it.
   void OnClosedOutput(InodeId file);
   // A file that replaces an intact one inherits no mark. It may be an index or a counter, which
@@ -95,6 +97,7 @@ class WriteScopes {
     bool has_new_bytes = false;
     bool was_empty = false;  // The job has written all of it.
     bool is_marked = false;
+    bool is_database = false;  // It is incomplete, and the job has opened it read-write.
   };
   struct Scope {
     uint32_t process = 0;
@@ -126,6 +129,7 @@ class WriteScopes {
     WrittenFiles Collect() const;
     bool IsDerived(InodeId file, const Output& output) const;
     void OnModified(InodeId file);
+    void ForgetInput(InodeId file);
   };
   struct Mappable {
     Actor opener;
@@ -137,6 +141,7 @@ class WriteScopes {
   void End(uint64_t handle) ABSL_LOCKS_EXCLUDED(mu_);
   void Remember(const Scope& scope, const std::string& history) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::string CompleteHistory(uint32_t uid, const JobDescription& job) ABSL_LOCKS_EXCLUDED(mu_);
+  bool IsOfLock(uint64_t handle) ABSL_LOCKS_EXCLUDED(mu_);
   void ForgetSettled(uint64_t handle);
   std::vector<uint64_t> FindScopesOf(Actor actor) ABSL_LOCKS_EXCLUDED(mu_);
   std::vector<uint64_t> FindScopesOfReader(Actor reader) ABSL_LOCKS_EXCLUDED(mu_);

@@ -141,10 +141,18 @@ void WriteScopes::OnOpenedInput(Actor reader, const MountedFileSystem::Opened& o
                       /*was_read=*/opened.entry.attributes.st_size == 0);
 }
 
-// The job may have inherited the descriptor.
-void WriteScopes::OnClosedInput(Actor reader, InodeId file, Moment opened, bool was_read) {
+bool WriteScopes::IsOfLock(uint64_t handle) {
+  const absl::MutexLock lock(&mu_);
+  const auto scope = scopes_.find(handle);
+  return scope != scopes_.end() && scope->second.job.id != scope->second.job.subject.value;
+}
+
+// The job may have inherited the descriptor. That of its lock is no input.
+void WriteScopes::OnClosedInput(uint64_t handle, Actor reader, InodeId file, Moment opened,
+                                bool was_read) {
   if (!has_scopes_) return;
   if (!opened.is_incomplete && !files_.HasLostPowerSince(opened.checked_power_losses)) return;
+  if (!was_read && IsOfLock(handle)) return;
   if (FindScopesOf(reader).empty()) return;
   // Without an answer, the end of the job decides.
   const Status checked = files_.AwaitPowerLossChecks();
@@ -162,7 +170,9 @@ void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened, b
   const absl::MutexLock lock(&mu_);
   for (auto& [handle, scope] : scopes_) {
     if (std::ranges::count(handles, handle) == 0) continue;
-    if (scope.files.contains(file) && scope.files.at(file).has_new_bytes) continue;
+    const auto output = scope.files.find(file);
+    if (output != scope.files.end() && (output->second.has_new_bytes || output->second.is_database))
+      continue;
     if (scope.incomplete_inputs.size() == kMaxIncompleteInputs) continue;
     scope.incomplete_inputs[file] = path;
     scope.has_read_lost_bytes |= was_read;
@@ -172,8 +182,25 @@ void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened, b
   }
 }
 
+// The sqlite3 shell reads the header first, and may then write only to the write-ahead log.
+void WriteScopes::OnOpenedReadWrite(Actor opener, InodeId file) {
+  if (!has_scopes_) return;
+  const std::vector<uint64_t> handles = FindScopesOf(opener);
+  const absl::MutexLock lock(&mu_);
+  for (auto& [handle, scope] : scopes_) {
+    if (std::ranges::count(handles, handle) == 0) continue;
+    scope.files[file].is_database = true;
+    scope.earlier->OnOpenedReadWrite(file);
+    scope.ForgetInput(file);
+  }
+}
+
 void WriteScopes::Scope::OnModified(InodeId file) {
   earlier->OnModified(file);
+  ForgetInput(file);
+}
+
+void WriteScopes::Scope::ForgetInput(InodeId file) {
   if (incomplete_inputs.erase(file) == 0 || !incomplete_inputs.empty() || of_read.count > 0) return;
   last_good_write = UINT64_MAX;
   has_read_lost_bytes = false;

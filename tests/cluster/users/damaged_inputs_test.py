@@ -177,6 +177,31 @@ def a_lost_file_hides_no_intact_one_and_fails_no_other_user():
         assert "sub" not in script_as(c, BEN, watch).stdout
 
 
+def a_marked_database_lock_or_neighbor_is_no_input():
+    keep_open = """python3 -uc 'import sqlite3; db = sqlite3.connect("db")
+print(db.execute("select * from t").fetchall()); input()'"""
+    watch = "cairn watch in --cursor cursor --no-follow"
+    with host_beside_servers() as (c, point, cut_power):
+        script_as(c, ADA, f"mkdir in; {watch}; touch in/new; seq 9000 >ledger; cairn sync .", point)
+        script_as(c, BEN, """umask 0; touch db
+            sqlite3 db 'PRAGMA journal_mode=WAL; CREATE TABLE t(n)'; cairn sync .""")
+        script_as(c, ADA, "dd if=db of=db conv=notrunc; echo >>ledger", point)
+        cut_power()
+        assert script_as(c, ADA, watch, point).stdout.count("in/new") > 0
+        assert "lost" in refusal_of(c, ADA, "cairn sync .", point)
+        with started_as(c, BEN, keep_open, point) as reader:
+            reader.stdout.readline()
+            script_as(c, ADA, """cairn lock run lock -- sqlite3 db 'INSERT INTO t VALUES(1)'
+                cairn lock run lock -- sh -c 'sqlite3 db "SELECT * FROM t" >report'
+                cairn lock run ledger -- sh -c 'seq 9000 >out'""", point)
+        script_as(c, ADA, "cairn queue create q")
+        for script in ("cairn put copy <ledger", "cairn queue put q <ledger",
+                       "cairn queue put q --lines <ledger", "cairn lock run ledger -- cat ledger"):
+            assert "incomplete" in refusal_of(c, ADA, script)
+        listed = script_as(c, ADA, "cairn sync --list-incomplete .").stdout.split()
+        assert sorted(listed) == ["./db", "./ledger"], listed
+
+
 if __name__ == "__main__":
     main(consumers_wait_until_the_uploading_host_has_marked_its_files,
          outputs_of_a_lost_intermediate_file_are_incomplete,
@@ -185,4 +210,5 @@ if __name__ == "__main__":
          derived_files_are_marked_at_their_close_and_strangers_are_unaffected,
          one_bad_input_fails_no_later_job,
          a_job_fails_although_its_lost_output_was_collected,
-         a_lost_file_hides_no_intact_one_and_fails_no_other_user)
+         a_lost_file_hides_no_intact_one_and_fails_no_other_user,
+         a_marked_database_lock_or_neighbor_is_no_input)
