@@ -57,7 +57,12 @@ bool EarlierOutputs::IsSuspect(const Entry& entry) const {
     return includes_any_ && is_own && !files_.IsSettled(InodeId(entry.attributes.st_ino));
   const bool has_overflowed = includes_any_ && last_.job != 0;
   if (entry.attributes.st_ino == lock_file_.value) return false;  // Its holder keeps examining it.
-  if (lock_file_ != InodeId() && (is_own || has_overflowed) && !IsOlderThan(entry, lock_file_))
+  // If this mount has seen the loss, it has also recorded which job, if any, wrote the file.
+  const auto may_be_of_crash = [&] {
+    return files_.ListUnconfirmed({{InodeId(entry.attributes.st_ino)}}).empty();
+  };
+  if (lock_file_ != InodeId() && (has_overflowed || (is_own && may_be_of_crash())) &&
+      !IsOlderThan(entry, lock_file_))
     return true;
   return includes_any_ && (is_own || IsQueued()) && !IsOlderThan(entry, job_file_);
 }

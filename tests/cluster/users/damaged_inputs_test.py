@@ -182,7 +182,8 @@ def a_marked_database_lock_or_neighbor_is_no_input():
 print(db.execute("select * from t").fetchall()); input()'"""
     watch = "cairn watch in --cursor cursor --no-follow"
     with host_beside_servers() as (c, point, cut_power):
-        script_as(c, ADA, f"mkdir in; {watch}; touch in/new; seq 9000 >ledger; cairn sync .", point)
+        script_as(c, ADA, f"mkdir in; {watch}; touch lock in/new; seq 9000 >ledger; cairn sync .",
+                  point)
         script_as(c, BEN, """umask 0; touch db
             sqlite3 db 'PRAGMA journal_mode=WAL; CREATE TABLE t(n)'; cairn sync .""")
         script_as(c, ADA, "dd if=db of=db conv=notrunc; echo >>ledger", point)
@@ -193,7 +194,8 @@ print(db.execute("select * from t").fetchall()); input()'"""
             reader.stdout.readline()
             script_as(c, ADA, """cairn lock run lock -- sqlite3 db 'INSERT INTO t VALUES(1)'
                 cairn lock run lock -- sh -c 'sqlite3 db "SELECT * FROM t" >report'
-                cairn lock run ledger -- sh -c 'seq 9000 >out'""", point)
+                cairn lock run ledger -- sh -c 'seq 9000 >out'; cairn lock run lock -- ls -l""",
+                      point)
         script_as(c, ADA, "cairn queue create q")
         for script in ("cairn put copy <ledger", "cairn queue put q <ledger",
                        "cairn queue put q --lines <ledger", "cairn lock run ledger -- cat ledger"):
