@@ -126,7 +126,7 @@ def measure(options: argparse.Namespace, results: Results) -> list[str]:
     failures = []
     with tempfile.TemporaryDirectory(prefix="compare-", dir=options.directory.resolve()) as work:
         archive = pathlib.Path(work, "source.tar")
-        if "tree" in options.only:
+        if "tree" in options.only or "user" in options.only:
             write_archive(archive, workloads.scaled(workloads.TREE_FILES, results.scale))
         for number in range(1, options.rounds + 1):
             # Every other round runs backwards, so that no target always follows the same one.

@@ -52,8 +52,8 @@ class PassThrough(Target):
             "-o", self.root / "passthrough_ll")
 
     def mount(self, place: pathlib.Path) -> None:
-        run(self.root / "passthrough_ll", "-o", f"source={self.directory('data')},cache=always",
-            place)
+        run(self.root / "passthrough_ll", place,
+            "-o", f"source={self.directory('data')},cache=always,allow_other")
 
 
 class MooseFs(Target):

@@ -1,4 +1,4 @@
-"""Makes the archive that the group `tree` unpacks. It is the same on every run."""
+"""Makes the archive that the groups `tree` and `user` unpack. It is the same on every run."""
 
 import io
 import pathlib

@@ -20,6 +20,8 @@ ROWS = {
     "git_commit": ("git init+add+commit", "s"),
     "git_status": ("git status", "s"),
     "grep": ("grep -r, warm", "s"),
+    "import_warm": ("import pandas, warm, not as root", "s"),
+    "make_warm": ("make with nothing to do, {files:,} sources, not as root", "s"),
     "stat_warm": ("stat, warm", "op/s"),
     "stat_cold": ("stat, cold", "op/s"),
     "list_cold": ("ls -l, cold", "entries/s"),

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 import sqlite3
 import time
 from collections.abc import Callable, Iterator
@@ -25,6 +26,12 @@ TIMED_SECONDS = 4
 COMMAND_SECONDS = 900
 # Cairn commits in the background, so the cost of a create is not all paid when it returns.
 BACKGROUND_SECONDS = 1.5
+PYTHON_PACKAGES = ("pandas", "numpy", "dateutil", "pytz")
+MAKEFILE = """\
+OBJECTS := $(patsubst %.c,%.o,$(wildcard */*/*.c))
+program: $(OBJECTS) $(wildcard */*/*.h)
+\t$(CC) -o $@ $(OBJECTS)
+"""
 
 
 def scaled(count: int, scale: float) -> int:
@@ -172,6 +179,31 @@ def cold_group(job: Job) -> Figures:
     yield "list_cold", len(paths) / cold(job, list_long)
 
 
+def user_group(job: Job) -> Figures:
+    """a user other than root imports pandas, and runs a make with nothing to do"""
+    def as_user(*words: object, expected: str) -> Callable[[], None]:
+        def action() -> None:
+            output = run("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", *words,
+                         seconds=COMMAND_SECONDS)
+            if expected not in output:
+                raise Failure(f"{words[0]} did not print '{expected}', but: {output}")
+        return action
+
+    for directory in (job.target.root.parent, job.target.root):
+        directory.chmod(0o711)
+    library, source = job.directory / "lib", job.directory / "src"
+    for name in PYTHON_PACKAGES:  # This keeps the times, which make the bytecode valid.
+        shutil.copytree(f"/usr/lib/python3/dist-packages/{name}", library / name,
+                        ignore=shutil.ignore_patterns("tests"), ignore_dangling_symlinks=True)
+    code = "import pandas; print(pandas.__file__)"
+    yield "import_warm", warm(as_user("env", f"PYTHONPATH={library}", "/usr/bin/python3", "-c",
+                                      code, expected=str(library)))
+    run("tar", "xf", job.archive, "-C", job.directory, seconds=COMMAND_SECONDS)
+    (source / "Makefile").write_text(MAKEFILE)
+    run("make", "--touch", "-C", source, seconds=COMMAND_SECONDS)
+    yield "make_warm", warm(as_user("make", "-C", source, expected="is up to date"))
+
+
 def write_large_file(path: pathlib.Path, blocks: list[bytes], size_mib: int) -> None:
     with open(path, "wb", buffering=0) as file:
         for number in range(size_mib):
@@ -258,6 +290,6 @@ def sync_group(job: Job) -> Figures:
 
 GROUPS: dict[str, Callable[[Job], Figures]] = {
     "small": small_group, "tree": tree_group, "shared": shared_group, "cold": cold_group,
-    "sync": sync_group, "data": data_group}
+    "user": user_group, "sync": sync_group, "data": data_group}
 DEFAULT_GROUPS = ["small", "tree", "shared", "sync", "data"]
-PACKAGES = {"tree": ("git",), "data": ("fio",)}
+PACKAGES = {"tree": ("git",), "user": ("make", "python3-pandas"), "data": ("fio",)}
