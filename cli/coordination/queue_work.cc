@@ -448,8 +448,8 @@ Result<ExitCode> RunOneWorker(const WorkOptions& options, const Console& console
 Result<ExitCode> RunQueueWork(const WorkOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const WorkerBackoff backoff, WorkerBackoff::Create());
   if (options.jobs == 1) return RunOneWorker(options, console, backoff);
-  RETURN_IF_ERROR(
-      QueueWorker(options, console, backoff).Open());  // A wrong option is reported once.
+  // A wrong option is reported once.
+  RETURN_IF_ERROR(QueueWorker(options, console, backoff).Open());
   return RunWorkerProcesses(options.jobs, [&] {
     const Result<ExitCode> code = RunOneWorker(options, console, backoff);
     if (!code) PrintFailure(code.error(), ExitCodeOf(code.error()), options.json, console);

@@ -39,15 +39,13 @@ def _has_job(status: Message) -> bool:
     return "ready" in status and "is_blocked" not in status
 
 
-def _back_off(worker: Worker, deadline: float) -> bool:
-    """Waits while a failing worker should leave the jobs to others. Returns False on timeout."""
-    while time.monotonic() < worker.resumes_at:
+def _back_off(worker: Worker, deadline: float) -> None:
+    """Waits while a failing worker should leave the jobs to busy ones. It takes a job at the
+    deadline even so, because its caller would conclude that the queue is empty."""
+    while (left := min(worker.resumes_at, deadline) - time.monotonic()) > 0:
         if "taken" not in worker.queue.call(FILES_GET_QUEUE, {}):
-            break
-        if (left := deadline - time.monotonic()) <= 0:
-            return False
+            return
         time.sleep(min(left, PAUSE_SECONDS))
-    return True
 
 
 def _yield_to_idle_workers(worker: Worker, deadline: float) -> bool:
@@ -163,8 +161,8 @@ class Queue:
         if acknowledge is None and worker.token != 0:
             raise RuntimeError(f"the last job of {self.path} is neither acknowledged nor released")
         taken = {} if acknowledge is None else acknowledge._finish(take_next=True)
-        if not taken and not _back_off(worker, deadline):
-            return None
+        if not taken:
+            _back_off(worker, deadline)
         # A take is an entry of the log even if it finds nothing, so the worker looks first.
         is_ready = not taken and _has_job(worker.queue.call(FILES_GET_QUEUE, {}))
         while "token" not in taken:

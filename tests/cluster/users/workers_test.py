@@ -116,10 +116,11 @@ def a_failing_worker_leaves_the_jobs_to_a_healthy_one():
             good.stdout.readline()
             failed = refusal_of(c, BEN, "timeout 5 cairn queue work q -- false").count("attempt")
             assert 3 <= failed <= 7, failed
-            script_as(c, BEN, """python3 -c 'import cairn, itertools
-queue = cairn.Queue("q")
-failed = [job.release() for job in itertools.islice(iter(lambda: queue.take(1.5), None), 20)]
-assert 3 <= len(failed) <= 8, failed'""")
+            script_as(c, BEN, """python3 -c 'import cairn, time
+queue, began = cairn.Queue("q"), time.monotonic()
+for _ in range(5): queue.take().release()
+assert time.monotonic() - began >= 1.5
+queue.take(wait=0).release()'""")
         script_as(c, BEN, "timeout 100 cairn queue work q --until-empty -- false")
 
 
