@@ -257,11 +257,9 @@ class KernelCache {
   // Makes the file at least this long for the kernel, which never discards that. It may wait for
   // calls in flight.
   virtual void RaiseSize(InodeId inode, uint64_t size) = 0;
-  // Returns whether the kernel has no name of the directory left, or of any directory for 0. It
-  // does not block.
-  virtual bool RecallNames(InodeId directory) = 0;
-  // Asks the same again while the names expire. It may wait for calls in flight.
-  virtual bool PollNames(InodeId directory) = 0;
+  // Keeps later system calls from using the cached names in the inode and of it, or any names for
+  // 0. It does not block.
+  virtual void RevokeNames(InodeId /*inode*/) {}
 };
 
 // Thread-safe.
@@ -278,7 +276,7 @@ class MountedFileSystem {
   virtual Result<PinnedInodePtr> LookupAndPin(const Identity& who, InodeId parent,
                                               std::string_view name) = 0;
   // Returns whether `name` stands for `child` under a lease. No other mount can change that name
-  // before KernelCache has said that the kernel has no name of `parent` left.
+  // before KernelCache::RevokeNames has been called for `parent`.
   virtual bool IsNameLeased(InodeId /*parent*/, std::string_view /*name*/, InodeId /*child*/) {
     return false;
   }

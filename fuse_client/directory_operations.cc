@@ -66,7 +66,7 @@ size_t AppendPlain(fuse_req_t request, char* to, size_t room, const DirectoryIte
 
 // Node 0: attributes are not told. The kernel would take them for what there is now, and cut a
 // file's pages at that size with all that was stored in them by mmap(2); but an entry may have been
-// fetched for an earlier answer. They would save no lookup: the kernel keeps no file names.
+// fetched for an earlier answer.
 size_t AppendPlus(fuse_req_t request, char* to, size_t room, const DirectoryItem& item) {
   fuse_entry_param parameters{};
   parameters.attr = EntryParameters(item.attributes).attr;

@@ -129,6 +129,15 @@ fuse_entry_param EntryParameters(const struct stat& attributes) {
   return parameters;
 }
 
+Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry) {
+  if (!entry || !S_ISDIR(entry->attributes.st_mode)) return entry;
+  const InodeId directory(entry->attributes.st_ino);
+  ASSIGN_OR_RETURN(const Duration waited, KernelLinkOf(request).expirer().AwaitExpired(directory));
+  for (Duration* timeout : {&entry->valid, &entry->name_valid})
+    *timeout = std::max(*timeout - waited, Duration::zero());
+  return entry;
+}
+
 void ReplyStatus(fuse_req_t request, const Status& status) {
   fuse_reply_err(request, ErrnoFromCode(status.code()));
 }

@@ -103,6 +103,10 @@ inline double Seconds(Duration time) {
 // The kernel may keep neither the name nor the attributes.
 fuse_entry_param EntryParameters(const struct stat& attributes);
 
+// The attributes of a directory let the kernel use the names in it. This waits until the revoked
+// ones have expired (rule L3), and must precede each lookup or getattr reply.
+Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry);
+
 void ReplyStatus(fuse_req_t request, const Status& status);
 // REQUIRES: the entry is no directory.
 void ReplyEntry(fuse_req_t request, const Result<Entry>& entry);

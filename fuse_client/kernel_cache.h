@@ -31,8 +31,7 @@ class KernelCacheOf final : public KernelCache {
     return link_.AwaitPageWrites(inode, deadline);
   }
   void RaiseSize(InodeId inode, uint64_t size) override { link_.RaiseSize(inode, size); }
-  bool RecallNames(InodeId directory) override { return link_.names().Recall(directory); }
-  bool PollNames(InodeId directory) override { return link_.names().Poll(directory); }
+  void RevokeNames(InodeId inode) override { link_.expirer().Revoke(inode); }
 
  private:
   fuse_session* const session_;

@@ -46,12 +46,11 @@ bool IsAnswered(const fuse_in_header& header) {
          header.opcode != FUSE_INIT;
 }
 
-// A thread waits for each of these, so none can be older than its last reply. Reads, writes and
-// releases may be sent in the background.
-bool IsAwaited(const fuse_in_header& header) {
-  return header.opcode == FUSE_LOOKUP || header.opcode == FUSE_GETATTR ||
-         header.opcode == FUSE_SETATTR || header.opcode == FUSE_OPENDIR ||
-         header.opcode == FUSE_RMDIR;
+// The kernel locks the request's directory exclusively for these.
+bool ChangesNames(uint32_t opcode) {
+  return opcode == FUSE_CREATE || opcode == FUSE_MKNOD || opcode == FUSE_MKDIR ||
+         opcode == FUSE_SYMLINK || opcode == FUSE_LINK || opcode == FUSE_UNLINK ||
+         opcode == FUSE_RMDIR || opcode == FUSE_RENAME || opcode == FUSE_RENAME2;
 }
 
 // Returns nullopt for a request that is no part of a system call with a path.
@@ -184,6 +183,17 @@ bool KernelLink::AwaitPageWrites(InodeId inode, Deadline deadline) {
   return !copies_pages_ || stopped_ || page_writes_.Await(inode, deadline);
 }
 
+void KernelLink::EnableNameCache() {
+  if (((offered_ >> 32) & kHasExpireOnly) != 0) expirer_.Start(descriptor_);
+  names_.Enable();
+}
+
+bool KernelLink::IsChanging(InodeId directory) {
+  return std::ranges::any_of(calls_.ListWaiting(), [&](const CallWatch::Waiting& call) {
+    return call.request.inode == directory && ChangesNames(call.request.opcode);
+  });
+}
+
 bool KernelLink::HasQueuedRequests() const {
   pollfd connection{.fd = descriptor_, .events = POLLIN, .revents = 0};
   return ::poll(&connection, 1, 0) < 0 || (connection.revents & POLLIN) != 0;
@@ -206,8 +216,10 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
     call = link.calls_.Began(header.unique, header.pid, header.opcode, inode, header.uid);
   // The kernel drops a page whose writeback fails, so that must outlast any caller.
   Cancellation::BindToThread(WrittenBackBy(message) == InodeId() ? std::move(call) : nullptr);
-  if (IsAwaited(header)) link.names_.OnRequest(header.pid);
+  if (ChangesNames(header.opcode)) link.names_.OnChange(inode);
   if (const auto step = PathStepOf(header.opcode)) {
+    // The thread waits for such a request. Others may be sent in the background.
+    link.names_.OnRequest(header.pid);
     link.nodes_.OnRequest(header.pid, header.nodeid, *step);
   }
   link.AdaptRequest(message);

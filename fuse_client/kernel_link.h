@@ -17,6 +17,7 @@
 #include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
 #include "fuse_client/lock_fence.h"
+#include "fuse_client/name_expirer.h"
 #include "fuse_client/page_writes.h"
 #include "fuse_client/path_retries.h"
 #include "fuse_client/request_meter.h"
@@ -61,6 +62,9 @@ class KernelLink {
   const std::string& device() const { return device_; }
   const Squash& squash() const { return squash_; }
   KernelNames& names() { return names_; }
+  NameExpirer& expirer() { return expirer_; }
+  // Lets the kernel cache names. REQUIRES: it checks permissions, and INIT is being answered.
+  void EnableNameCache();
   DirectoryNodes& nodes() { return nodes_; }
   CallWatch& calls() { return calls_; }
   RequestMeter* meter() { return meter_; }
@@ -105,6 +109,7 @@ class KernelLink {
   InodeId InodeOfNode(NodeId node) const;
   void NoteReply(uint32_t opcode, int error);
   bool HasQueuedRequests() const;
+  bool IsChanging(InodeId directory);
   void NoteOffer(std::span<const std::byte> message);
   void AcceptOffer(const iovec& answer) const;
   void Announce(int code, const iovec& body) const;
@@ -129,6 +134,9 @@ class KernelLink {
   DirectoryNodes nodes_{ticks_};
   PathRetries retries_{[this](uint32_t thread) { return calls_.IsWaiting(thread); }};
   std::atomic<bool> stopped_{false};
+  NameExpirer expirer_{names_,
+                       {[this](InodeId directory) { ForgetAttributes(directory); },
+                        [this](InodeId directory) { return IsChanging(directory); }}};
 };
 
 }  // namespace cairn::fuse

@@ -11,7 +11,15 @@ namespace cairn::fuse {
 inline constexpr uint32_t kStatxRequest = 52;
 
 // Flags of INIT from bit 32 on, as they stand in `flags2`.
+inline constexpr uint32_t kHasExpireOnly = 1u << 3;
 inline constexpr uint32_t kDirectIoAllowMmap = 1u << 4;
+
+struct ExpireEntryOut {  // fuse_notify_inval_entry_out
+  uint64_t parent = 0;
+  uint32_t name_bytes = 0;
+  uint32_t flags = 1;  // FUSE_EXPIRE_ONLY
+};
+static_assert(sizeof(ExpireEntryOut) == sizeof(fuse_notify_inval_entry_out));
 
 struct StatxIn {  // begins as fuse_getattr_in
   uint32_t getattr_flags;

@@ -66,7 +66,7 @@ void Init(void* userdata, fuse_conn_info* connection) {
   }
   // A name that the kernel keeps is used without a lookup, so only the kernel checks the right to
   // search its directory. It does with this capability.
-  if ((connection->want & FUSE_CAP_POSIX_ACL) != 0) context.link->names().Enable();
+  if ((connection->want & FUSE_CAP_POSIX_ACL) != 0) context.link->EnableNameCache();
   context.on_answering();
 }
 
@@ -235,6 +235,7 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
   EndMount(session, mount_point, device);
   // Of one that has not ended it unmounts whatever is at the path.
   if (HasEnded(session) || DeviceAt(mount_point) == device) fuse_session_unmount(session);
+  link.expirer().Stop();
   EndOnNextSignal();
   return status;
 }

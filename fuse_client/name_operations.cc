@@ -2,7 +2,6 @@
 #include <cstdio>
 #include <span>
 
-#include "common/backoff.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/kernel_names.h"
@@ -41,28 +40,37 @@ Result<Entry> LookupInRetry(fuse_req_t request, fuse_ino_t parent, const char* n
   return Fail(pin.error());
 }
 
-// Under leases the kernel keeps only the names of directories, because those come again in the next
-// path.
-void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  const DirectoryNodes::Lookup lookup = BeginLookup(request, name);
-  if (lookup.is_retry) return ReplyEntry(request, lookup, LookupInRetry(request, parent, name));
-  MountedFileSystem& files = FileSystemOf(request);
-  const Result<Entry> entry = AsCallerIn(request, InodeOf(parent), [&](const Identity& who) {
-    return files.Lookup(who, InodeOf(parent), name);
-  });
-  if (entry) ScopesOf(request).OnLookedUp(CallingActor(), *entry);
+void ReplyWithGrant(fuse_req_t request, const DirectoryNodes::Lookup& lookup, InodeId parent,
+                    const Entry& entry, BootTime began) {
   KernelNames& names = NamesOf(request);
-  if (entry && entry->name_valid > Duration::zero()) {
-    return ReplyEntry(request, lookup, entry,
-                      names.IsEnabled() ? entry->name_valid : Duration::zero());
-  }
-  if (!entry || !S_ISDIR(entry->attributes.st_mode)) return ReplyEntry(request, lookup, entry);
-  const auto thread = static_cast<uint32_t>(fuse_req_ctx(request)->pid);
-  const InodeId child(entry->attributes.st_ino);
-  const std::optional<uint64_t> grant = names.BeginGrant(thread, {InodeOf(parent), name}, child);
-  const bool granted = grant && files.IsNameLeased(InodeOf(parent), name, child);
-  ReplyEntry(request, lookup, entry, granted ? KernelNames::kTimeout : Duration::zero());
-  if (grant) names.EndGrant(thread, *grant, granted);
+  const auto& [node, name] = lookup.place;
+  const NameTimeouts::Found found{InodeId(entry.attributes.st_ino),
+                                  S_ISDIR(entry.attributes.st_mode), entry.valid, began};
+  const auto ticket = names.BeginGrant(lookup.thread, {parent, node, name}, found);
+  if (!ticket) return ReplyEntry(request, lookup, entry);
+  const bool jobs_need_lookups =
+      !found.is_directory && (entry.is_incomplete || ScopesOf(request).has_retries());
+  const bool granted =
+      !jobs_need_lookups && FileSystemOf(request).IsNameLeased(parent, name, found.inode);
+  ReplyEntry(request, lookup, entry, granted ? ticket->timeout : Duration::zero());
+  names.EndGrant(lookup.thread, ticket->number, granted);
+}
+
+void Lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
+  KernelNames& names = NamesOf(request);
+  const BootTime began = names.Now();
+  const DirectoryNodes::Lookup lookup = BeginLookup(request, name);
+  const auto look_up = [&](const Identity& who) {
+    return FileSystemOf(request).Lookup(who, InodeOf(parent), name);
+  };
+  const Result<Entry> entry =
+      AfterRevokedNames(request, lookup.is_retry ? LookupInRetry(request, parent, name)
+                                                 : AsCallerIn(request, InodeOf(parent), look_up));
+  if (!entry || lookup.is_retry) return ReplyEntry(request, lookup, entry);
+  ScopesOf(request).OnLookedUp(CallingActor(), *entry);
+  if (entry->name_valid == Duration::zero())
+    return ReplyWithGrant(request, lookup, InodeOf(parent), *entry, began);
+  ReplyEntry(request, lookup, entry, names.IsEnabled() ? entry->name_valid : Duration::zero());
 }
 
 void Forget(fuse_req_t request, fuse_ino_t node, uint64_t references) {
@@ -105,8 +113,30 @@ void Link(fuse_req_t request, fuse_ino_t inode, fuse_ino_t new_parent, const cha
   ReplyEntry(request, OrFromPin(request, inode, linked, RemovedMeanwhile));
 }
 
+// Reports success for a change that makes the `obsolete` grants wrong. The kernel applies it only
+// to the nodes of the request, and not at all if the caller was killed. Returns false in that case.
+bool ReplyChanged(fuse_req_t request, std::initializer_list<InodeId> directories,
+                  const KernelNames::Numbers& obsolete) {
+  KernelLink& link = KernelLinkOf(request);
+  for (const InodeId directory : directories) {
+    if (link.nodes().HasSeveralNodes(directory)) link.expirer().RevokeIn(directory);
+  }
+  if (fuse_reply_err(request, 0) == 0) {
+    link.names().Drop(obsolete);
+    return true;
+  }
+  for (const InodeId directory : directories) link.expirer().RevokeIn(directory);
+  return false;
+}
+
+void ReplyRemoved(fuse_req_t request, fuse_ino_t parent, const char* name, const Status& status) {
+  if (!status.ok()) return ReplyStatus(request, status);
+  ReplyChanged(request, {InodeOf(parent)},
+               NamesOf(request).Find({InodeOf(parent), KernelLink::RequestNode(), name}));
+}
+
 void Unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
-  ReplyStatus(request, AsCallerIn(request, InodeOf(parent), [&](Identity who) {
+  const Status status = AsCallerIn(request, InodeOf(parent), [&](Identity who) {
     const auto look_up = [&] {
       const Result<Entry> entry = FileSystemOf(request).Lookup(who, InodeOf(parent), name);
       return entry ? InodeId(entry->attributes.st_ino) : InodeId();
@@ -114,19 +144,8 @@ void Unlink(fuse_req_t request, fuse_ino_t parent, const char* name) {
     who.deletion =
         DeletionsOf(request).OnUnlink(KernelLink::CallingThread(), InodeOf(parent), name, look_up);
     return FileSystemOf(request).Unlink(who, InodeOf(parent), name);
-  }));
-}
-
-void AwaitNamesExpired(KernelNames& names, InodeId directory) {
-  const Deadline deadline = Deadline::After(timing::kRecall);
-  for (Backoff backoff; !names.Poll(directory) && backoff.Sleep(deadline);) {
-  }
-}
-
-// The kernel applies a change only to the node of the request, and may keep the name in another.
-void ExpireNamesInOtherNodes(fuse_req_t request, InodeId directory) {
-  KernelLink& link = KernelLinkOf(request);
-  if (link.nodes().HasSeveralNodes(directory)) AwaitNamesExpired(link.names(), directory);
+  });
+  ReplyRemoved(request, parent, name, status);
 }
 
 void RemoveDirectory(fuse_req_t request, fuse_ino_t parent, const char* name) {
@@ -134,17 +153,28 @@ void RemoveDirectory(fuse_req_t request, fuse_ino_t parent, const char* name) {
     who.deletion = DeletionsOf(request).DeletionOf(KernelLink::CallingThread());
     return FileSystemOf(request).RemoveDirectory(who, InodeOf(parent), name);
   });
-  if (status.ok()) ExpireNamesInOtherNodes(request, InodeOf(parent));
-  ReplyStatus(request, status);
+  ReplyRemoved(request, parent, name, status);
 }
 
-// A kept name that moves to where no lease covers it must expire before the kernel moves it.
-void FollowRename(fuse_req_t request, const KernelNames::Name& from, const KernelNames::Name& to) {
-  KernelNames& names = NamesOf(request);
-  const std::optional<InodeId> child = names.OnRename(from, to);
-  if (!child || FileSystemOf(request).IsNameLeased(to.directory, to.text, *child)) return;
-  (void)names.Recall(InodeId());  // This pauses all grants, so that further renames do not wait.
-  AwaitNamesExpired(names, to.directory);
+// Another mount can change the new name before this one hears that the rename has succeeded, so a
+// lease must cover a cached name at its destination from the start.
+void BeforeRename(fuse_req_t request, KernelNames::Rename& rename) {
+  NamesOf(request).OnChange(rename.to.directory);
+  for (const KernelNames::Grant& grant : NamesOf(request).Follow(rename)) {
+    const KernelNames::Name& name = grant.name;
+    const bool is_leased =
+        grant.is_long() || FileSystemOf(request).IsNameLeased(name.directory, name.text, InodeId());
+    if (grant.is_revoked || !is_leased) KernelLinkOf(request).expirer().RevokeIn(name.directory);
+  }
+}
+
+void AfterRename(fuse_req_t request, KernelNames::Rename& rename) {
+  for (const KernelNames::Grant& grant : NamesOf(request).Follow(rename)) {
+    const KernelNames::Name& name = grant.name;
+    const bool is_leased =
+        FileSystemOf(request).IsNameLeased(name.directory, name.text, grant.child);
+    if (grant.is_revoked || !is_leased) KernelLinkOf(request).expirer().RevokeIn(name.directory);
+  }
 }
 
 void Rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t new_parent,
@@ -167,20 +197,21 @@ void Rename(fuse_req_t request, fuse_ino_t parent, const char* name, fuse_ino_t 
   if (exchanges) ScopesOf(request).OnMoved(CallingActor(), look_up_target);
   std::vector<InodeId> unmarked;
   if (flags == 0) unmarked = ScopesOf(request).BeforeReplacing(who, look_up_source, look_up_target);
+  KernelNames::Rename cached{
+      {InodeOf(parent), from.first, name}, {InodeOf(new_parent), to.first, new_name}, exchanges};
+  BeforeRename(request, cached);
   const Status status = FileSystemOf(request).Rename(who, InodeOf(parent), name,
                                                      InodeOf(new_parent), new_name, flags);
   if (!status.ok() && !unmarked.empty()) (void)files.MarkIncomplete(unmarked).ok();
-  if (!status.ok()) return ReplyStatus(request, status);
+  if (!status.ok()) {
+    NamesOf(request).Drop(cached.copies);
+    return ReplyStatus(request, status);
+  }
 
-  const KernelNames::Name source{InodeOf(parent), name};
-  const KernelNames::Name target{InodeOf(new_parent), new_name};
-  FollowRename(request, source, target);
-  if (exchanges) FollowRename(request, target, source);
-  ExpireNamesInOtherNodes(request, source.directory);
-  ExpireNamesInOtherNodes(request, target.directory);
+  AfterRename(request, cached);
   nodes.OnRename(moved, to);
   nodes.OnRename(exchanged, from);
-  if (fuse_reply_err(request, 0) == 0) return;
+  if (ReplyChanged(request, {InodeOf(parent), InodeOf(new_parent)}, cached.originals)) return;
   nodes.OnRenameRefused(moved, from);
   nodes.OnRenameRefused(exchanged, to);
 }

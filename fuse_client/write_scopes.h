@@ -53,6 +53,8 @@ class WriteScopes {
   // Only a new file inherits a mark, or one that had it from an earlier attempt.
   void OnOpenedEmpty(InodeId file, bool is_new);
   void OnLookedUp(Actor caller, const Entry& entry);
+  // While this holds, OnLookedUp() needs every use of a file's name, not only of incomplete files.
+  bool has_retries() const { return has_retries_; }
   void OnListed(Actor caller, InodeId file);
   // What a job moves or links is its output too. `look_up` is called only for a job's process.
   void OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_up);

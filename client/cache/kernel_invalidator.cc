@@ -20,7 +20,6 @@ constexpr Duration kMaxWritebackTime = std::chrono::seconds(20);
 // Each try that meets a locked page keeps a thread until the lease has passed on.
 constexpr int kMaxDropTries = kInvalidationThreads / 2;
 constexpr uint64_t kEndOfAnyFile = INT64_MAX;
-constexpr Duration kNamePollInterval = std::chrono::milliseconds(2);
 
 // Repeats `wait` until it succeeds. It gives up at the limit, and when `write_count` has not grown
 // for long, or for a moment if `is_blocked`.
@@ -139,7 +138,13 @@ bool KernelInvalidator::TrackAttributes(InodeId inode) {
   return true;
 }
 
+void KernelInvalidator::OnLeaseLost(InodeId inode) {
+  RevokeNames(inode);
+  DropAttributes(inode);
+}
+
 void KernelInvalidator::OnAllLeasesLost() {
+  RevokeNames(InodeId());
   Receivers inodes;
   {
     absl::MutexLock lock(&mu_);
@@ -188,29 +193,9 @@ void KernelInvalidator::OnOwnChange(v1::Method, const v1::RemovedResponse& reply
   DropAttributes(InodeId(reply.inode()));
 }
 
-bool KernelInvalidator::RecallNames(InodeId directory) {
+void KernelInvalidator::RevokeNames(InodeId inode) {
   absl::ReaderMutexLock lock(&kernel_mu_);
-  return kernel_ == nullptr || kernel_->RecallNames(directory);
-}
-
-bool KernelInvalidator::PollNames(InodeId directory) {
-  absl::ReaderMutexLock lock(&kernel_mu_);
-  return kernel_ == nullptr || kernel_->PollNames(directory);
-}
-
-void KernelInvalidator::WhenNamesExpire(InodeId directory, Deadline deadline,
-                                        const std::function<void()>& done) {
-  names_pool_.RunAfter(kNamePollInterval, [=, this] {
-    if (PollNames(directory)) return done();
-    if (!deadline.Passed()) WhenNamesExpire(directory, deadline, done);
-  });
-}
-
-bool KernelInvalidator::AwaitNamesExpired(InodeId directory, Deadline deadline) {
-  while (!PollNames(directory)) {
-    if (deadline.Passed() || !names_pool_.Pause(kNamePollInterval)) return false;
-  }
-  return true;
+  if (kernel_ != nullptr) kernel_->RevokeNames(inode);
 }
 
 bool KernelInvalidator::OnRecall(const KernelPagesPtr& pages,

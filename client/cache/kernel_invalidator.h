@@ -87,35 +87,24 @@ class KernelInvalidator {
 
   // With null nothing is invalidated, and the previous kernel is not called after this returns.
   void SetKernel(KernelCache* kernel);
-  void Stop() {
-    names_pool_.Stop();
-    pool_.Stop();
-  }
+  void Stop() { pool_.Stop(); }
 
-  // Attributes. None of these calls blocks.
+  // Attributes and names (decision 0020). None of these calls blocks.
 
   // Returns whether the kernel may cache such attributes at all.
   static bool IsCacheable(const v1::Attributes& attributes);
   // Records that the kernel is about to cache the attributes. Call it before the last check of the
   // lease, so that a lease that ends later finds the inode. Returns false if too many are tracked.
   bool TrackAttributes(InodeId inode);
-  void OnLeaseLost(InodeId inode) { DropAttributes(inode); }
-  void OnMarkChanged(InodeId inode) { DropAttributes(inode); }
+  void OnLeaseLost(InodeId inode);
+  // Jobs notice an incomplete file when they look it up, so its name goes too.
+  void OnMarkChanged(InodeId inode) { OnLeaseLost(inode); }
   void OnAllLeasesLost();
   void OnOwnChange(v1::Method method, const v1::EntryResponse& reply);
   void OnOwnChange(v1::Method method, const v1::RemovedResponse& reply);
   // The first write since the last commit was buffered. The kernel drops the attributes when it
   // sends a write, but not when an asynchronous one completes.
   void OnFirstWrite(InodeId inode) { DropAttributes(inode); }
-
-  // Names (decision 0020). The lease of `directory` has ended, or that of all for 0.
-
-  // Returns whether the kernel has no such name left. It does not block.
-  bool RecallNames(InodeId directory);
-  // Runs `done` on another thread once they have expired, and never if the deadline comes first.
-  void WhenNamesExpire(InodeId directory, Deadline deadline, const std::function<void()>& done);
-  // Returns false if some are left at the deadline.
-  bool AwaitNamesExpired(InodeId directory, Deadline deadline);
 
   // Pages. The kernel writes dirty pages back before it drops them, and waits for locked ones.
   // Before Linux 6.16 it does not wait for those whose write-back has begun.
@@ -160,7 +149,7 @@ class KernelInvalidator {
   void DropPagesAround(KernelPages& pages, const std::vector<ByteRange>& locked);
   void DropStalePages(KernelPages& pages);
   bool AwaitPageWrites(KernelPages& pages, Deadline deadline);
-  bool PollNames(InodeId directory);
+  void RevokeNames(InodeId inode);
 
   const Clock& clock_;
   absl::Mutex mu_;
@@ -171,7 +160,6 @@ class KernelInvalidator {
   absl::Mutex kernel_mu_;  // Calls to the kernel share it, so that SetKernel waits for them.
   KernelCache* kernel_ ABSL_GUARDED_BY(kernel_mu_) = nullptr;
   ThreadPool pool_;
-  ThreadPool names_pool_{"client-names", 1};  // Dropping pages may keep all of the others busy.
 };
 
 }  // namespace cairn::client

@@ -56,11 +56,6 @@ void RecallHandler::Handle(const v1::Recall& recall) {
       if (hooks_.report_open(inode)) Handle(recall);
     });
   }
-  KernelInvalidator* kernel = cache_->kernel();
-  if (recall.keep() == v1::LEASE_NONE && kernel != nullptr && !kernel->RecallNames(inode)) {
-    return kernel->WhenNamesExpire(inode, Deadline::After(timing::kRecall),
-                                   [this, recall] { Answer(recall); });
-  }
   const FilePtr file = hooks_.find_file(inode);
   const bool closed = recall.keep() == v1::LEASE_NONE && hooks_.close_if_idle(inode);
   if (file == nullptr || closed) return Answer(recall);

@@ -139,11 +139,6 @@ Status Session::SendOpen(Deadline deadline) {
   request.set_known_rules(kKnownRules);
   // The metaserver takes OpenSession to mean that this mount holds no read leases.
   leases_->DropReadLeases();
-  KernelInvalidator* kernel = leases_->kernel();
-  if (kernel != nullptr && !kernel->AwaitNamesExpired(InodeId(), deadline)) {
-    return Status(ErrorCode::kDeadlineExceeded,
-                  "timed out invalidating the kernel's directory entry cache");
-  }
   if (Current() != SessionId{}) {
     // The leader releases unlinked files that are not in this list, so their changes go first.
     RETURN_IF_ERROR(delegation_->Return(deadline));

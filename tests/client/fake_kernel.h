@@ -44,13 +44,10 @@ class FakeKernel final : public KernelCache {
     absl::MutexLock lock(&mu_);
     sizes_.push_back(size);
   }
-  bool RecallNames(InodeId) override {
-    ++name_recalls;
-    return !keeps_names;
+  void RevokeNames(InodeId inode) override {
+    if (on_revoke) on_revoke(inode);
   }
-  bool PollNames(InodeId directory) override { return RecallNames(directory); }
-  std::atomic<bool> keeps_names{false};
-  std::atomic<int> name_recalls{0};
+  std::function<void(InodeId)> on_revoke;
   // The sizes that it was given since the last time.
   std::vector<uint64_t> Sizes() {
     absl::MutexLock lock(&mu_);

@@ -44,6 +44,12 @@ cairn_cluster_test(quota_timed ci ALONE SCRIPT quota CASES
 cairn_cluster_test(quota full 2 SCALES)
 
 # caching/
+cairn_cluster_test(cached_names_slow full ALONE SCRIPT cached_names CASES
+  a_stopped_mount_shows_no_stale_name
+  a_new_leader_leaves_no_stale_name
+  a_revoked_name_is_not_used_while_its_expiry_is_blocked
+  a_killed_mount_exits_although_an_expiry_is_blocked)
+cairn_cluster_test(cached_names ci ALONE SCALES)
 cairn_cluster_test(cycles full ALONE)
 cairn_cluster_test(delegation_quick ci 2 SCRIPT delegation CASES
   an_untar_is_whole_although_the_leader_dies)

@@ -2,19 +2,23 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 
+#include "common/descriptor.h"
+#include "common/mount_request.h"
 #include "tests/fuse_client/played_mount.h"
 
 namespace cairn::fuse {
 namespace {
 
 constexpr Duration kTestTick = std::chrono::milliseconds(4);
-constexpr Duration kNameLife = KernelNames::kTimeout + 2 * kTestTick;
+constexpr Duration kNameLife = NameTimeouts::kLong + 2 * kTestTick;
 constexpr InodeId kHome(5);
 constexpr InodeId kElsewhere(6);
 constexpr InodeId kChild(7);
@@ -22,42 +26,72 @@ constexpr uint32_t kThread = 100;
 
 class KernelNamesTest : public ::testing::Test {
  protected:
-  KernelNamesTest() { names_.Enable(); }
-
-  std::optional<uint64_t> Begin(InodeId directory, uint32_t thread = kThread) {
-    return names_.BeginGrant(thread, {directory, "name"}, kChild);
+  KernelNamesTest() {
+    names_.Enable();
+    names_.AllowLongTimeouts();
   }
-  void Grant(InodeId directory) { names_.EndGrant(kThread, Begin(directory).value(), true); }
+
+  static KernelNames::Name NameIn(InodeId directory) {
+    return {directory, directory.value, "name"};
+  }
+  NameTimeouts::Found Child() const { return {kChild, is_directory_, lease_left_, clock_.Now()}; }
+  std::optional<KernelNames::Ticket> Begin(InodeId directory, uint32_t thread = kThread) {
+    return names_.BeginGrant(thread, NameIn(directory), Child());
+  }
+  void Grant(InodeId directory) { names_.EndGrant(kThread, Begin(directory).value().number, true); }
+  Duration TimeoutIn(InodeId directory) {
+    const KernelNames::Ticket ticket = Begin(directory).value_or(KernelNames::Ticket());
+    names_.EndGrant(kThread, ticket.number, false);
+    return ticket.timeout;
+  }
+  // Revokes the directory's names, and returns whether they are gone.
+  bool Poll(InodeId directory) {
+    names_.Revoke(directory);
+    names_.ObserveThreads(directory);
+    return !names_.HasRevoked(directory);
+  }
   void ExpectNamesLast(InodeId directory, Duration time) {
-    EXPECT_FALSE(names_.Poll(directory));
+    EXPECT_FALSE(Poll(directory));
     clock_.Advance(time - Duration(1));
-    EXPECT_FALSE(names_.Poll(directory));
+    EXPECT_FALSE(Poll(directory));
     clock_.Advance(Duration(1));
-    EXPECT_TRUE(names_.Poll(directory));
+    EXPECT_TRUE(Poll(directory));
   }
 
   ManualClock clock_;
   ThreadActivity activity_;
+  bool is_directory_ = false;
+  Duration lease_left_ = timing::kMountLease;
   KernelNames names_{clock_, kTestTick, [this](uint32_t) { return activity_; }};
 };
 
 TEST_F(KernelNamesTest, RuleL3ANameLastsFromTheNextRequestOfItsThread) {
   Grant(kHome);
-  EXPECT_TRUE(names_.Poll(kElsewhere));
-  clock_.Advance(10 * kNameLife);
+  EXPECT_TRUE(Poll(kElsewhere));
   names_.OnRequest(kThread + 1);
-  clock_.Advance(kNameLife);
-  EXPECT_FALSE(names_.Poll(kHome)) << "the thread may have been preempted all the time";
+  clock_.Advance(KernelNames::kMaxTakeTime / 2);
   names_.OnRequest(kThread);
   ExpectNamesLast(kHome, kNameLife);
 }
 
+TEST_F(KernelNamesTest, RuleL3ANameIsExpiredOnlyWhenItsReplyIsTaken) {
+  is_directory_ = true;
+  Grant(kHome);
+  EXPECT_FALSE(Poll(kHome));
+  EXPECT_TRUE(names_.ListExpirable(kHome).empty());
+  EXPECT_TRUE(names_.HasRevoked(kChild)) << "a lookup of its new name would move it";
+  names_.OnRequest(kThread);
+  EXPECT_FALSE(names_.HasRevoked(kChild));
+  names_.Drop({names_.ListExpirable(kHome).at(0).first});
+  EXPECT_FALSE(names_.HasRevoked(kHome));
+}
+
 TEST_F(KernelNamesTest, AThreadThatRestsHasTakenItsReplyOnlyIfThatIsWritten) {
   activity_.rests = true;
-  const uint64_t grant = Begin(kHome).value();
-  EXPECT_FALSE(names_.Poll(kHome));
-  clock_.Advance(2 * KernelNames::kMaxTakeTime);
-  EXPECT_FALSE(names_.Poll(kHome));
+  const uint64_t grant = Begin(kHome).value().number;
+  EXPECT_FALSE(Poll(kHome));
+  clock_.Advance(KernelNames::kMaxTakeTime + 2 * kNameLife);
+  EXPECT_FALSE(Poll(kHome));
   names_.EndGrant(kThread, grant, true);
   ExpectNamesLast(kHome, kNameLife);
 }
@@ -65,75 +99,121 @@ TEST_F(KernelNamesTest, AThreadThatRestsHasTakenItsReplyOnlyIfThatIsWritten) {
 TEST_F(KernelNamesTest, ARecallItselfLooksAtNoThread) {
   Grant(kHome);
   activity_.rests = true;
-  EXPECT_FALSE(names_.Recall(kHome));
-  clock_.Advance(2 * kNameLife);
-  EXPECT_FALSE(names_.Recall(kHome));
-  ExpectNamesLast(kHome, kNameLife);
+  names_.Revoke(kHome);
+  EXPECT_TRUE(names_.ListExpirable(kHome).empty());
 }
 
 TEST_F(KernelNamesTest, AThreadThatComputesHasTakenItsReply) {
   Grant(kHome);
   activity_.run_time = std::chrono::seconds(7);
-  EXPECT_FALSE(names_.Poll(kHome));
-  clock_.Advance(10 * kNameLife);
-  EXPECT_FALSE(names_.Poll(kHome));
+  EXPECT_FALSE(Poll(kHome));
+  clock_.Advance(KernelNames::kMaxTakeTime / 2);
+  EXPECT_FALSE(Poll(kHome));
   activity_.run_time = std::chrono::seconds(8);
   ExpectNamesLast(kHome, kNameLife);
 }
 
-TEST_F(KernelNamesTest, AThreadThatCannotBeSeenDelaysARecallOnlyForAWhile) {
+TEST_F(KernelNamesTest, AThreadThatCannotBeSeenDelaysTheExpiryOnlyForAWhile) {
   Grant(kHome);
-  clock_.Advance(KernelNames::kMaxTakeTime / 2);
-  EXPECT_FALSE(names_.Poll(kHome));
-  clock_.Advance(KernelNames::kMaxTakeTime / 2);
-  EXPECT_TRUE(names_.Poll(kHome));
+  for (const size_t expirable : {0U, 1U}) {
+    clock_.Advance(KernelNames::kMaxTakeTime / 2);
+    EXPECT_FALSE(Poll(kHome));
+    EXPECT_EQ(names_.ListExpirable(kHome).size(), expirable);
+  }
 }
 
 TEST_F(KernelNamesTest, TheLateEndOfOneGrantLeavesTheThreadsNextOneAlone) {
-  const uint64_t first = Begin(kHome).value();
+  const uint64_t first = Begin(kHome).value().number;
   names_.OnRequest(kThread);
   ASSERT_TRUE(Begin(kElsewhere));
   names_.EndGrant(kThread, first, false);
-  EXPECT_FALSE(names_.Poll(kElsewhere));
+  EXPECT_FALSE(Poll(kElsewhere));
+  EXPECT_TRUE(names_.ListExpirable(kElsewhere).empty());
 }
 
 TEST_F(KernelNamesTest, AReplyWithoutATimeoutDelaysNobody) {
-  names_.EndGrant(kThread, Begin(kHome).value(), false);
-  EXPECT_TRUE(names_.Poll(kHome));
-  EXPECT_TRUE(Begin(kHome)) << "a recall that did not wait pauses nothing";
+  is_directory_ = true;
+  names_.EndGrant(kThread, Begin(kHome).value().number, false);
+  EXPECT_TRUE(Poll(kHome));
+  EXPECT_EQ(TimeoutIn(kHome), NameTimeouts::kShort);
 }
 
-TEST_F(KernelNamesTest, ARecallThatHasToWaitPausesItsDirectory) {
+TEST_F(KernelNamesTest, RuleL3ALongGrantEndsWithTheLeaseOfItsInode) {
+  lease_left_ = NameTimeouts::kLong / 2;
+  EXPECT_EQ(TimeoutIn(kHome), lease_left_);
   Grant(kHome);
-  names_.OnRequest(kThread);
-  EXPECT_FALSE(names_.Poll(kHome));
-  EXPECT_FALSE(Begin(kHome));
-  EXPECT_TRUE(Begin(kElsewhere, kThread + 1));
-  clock_.Advance(KernelNames::kPause);
+  const NameTimeouts::Found overtaken = Child();
+  EXPECT_EQ(names_.Revoke(kChild), std::vector{kHome});
+  clock_.Advance(10 * kNameLife);
+  EXPECT_FALSE(names_.BeginGrant(kThread, NameIn(kHome), overtaken));
   EXPECT_TRUE(Begin(kHome));
 }
 
-TEST_F(KernelNamesTest, ARecallOfAllWaitsForAllAndPausesAll) {
-  Grant(kHome);
-  names_.OnRequest(kThread);
-  ExpectNamesLast(InodeId(), kNameLife);
-  EXPECT_FALSE(Begin(kElsewhere));
+TEST_F(KernelNamesTest, ADirectoryThatKeepsChangingGetsNoLongGrants) {
+  names_.OnChange(kHome);
+  EXPECT_EQ(TimeoutIn(kHome), Duration::zero());
+  clock_.Advance(NameTimeouts::kQuietTime);
+  EXPECT_EQ(TimeoutIn(kHome), NameTimeouts::kLong);
 }
 
-TEST_F(KernelNamesTest, AGrantFollowsItsNameThroughRenames) {
+TEST_F(KernelNamesTest, AStallPausesItsDirectoryAndASecondOnePausesAll) {
+  names_.OnStall(kHome);
+  names_.OnStall(kHome);
+  clock_.Advance(kNameLife);
+  EXPECT_EQ(TimeoutIn(kHome), Duration::zero());
+  EXPECT_EQ(TimeoutIn(kElsewhere), NameTimeouts::kLong);
+  names_.OnStall(kRootInode);
+  EXPECT_EQ(TimeoutIn(kElsewhere), Duration::zero());
+  clock_.Advance(NameTimeouts::kStallPause);
+  EXPECT_EQ(TimeoutIn(kHome), NameTimeouts::kLong);
+}
+
+TEST_F(KernelNamesTest, RevokingAShortGrantPausesThoseOfItsDirectory) {
+  is_directory_ = true;
+  lease_left_ = Duration::zero();
   Grant(kHome);
   names_.OnRequest(kThread);
-  EXPECT_EQ(names_.OnRename({kHome, "other"}, {kElsewhere, "other"}), std::nullopt);
-  EXPECT_TRUE(names_.Poll(kElsewhere));
-  EXPECT_EQ(names_.OnRename({kHome, "name"}, {kHome, "second"}), kChild);
-  EXPECT_EQ(names_.OnRename({kHome, "second"}, {kElsewhere, "third"}), kChild);
+  ExpectNamesLast(kHome, NameTimeouts::kShort + 2 * kTestTick);
+  EXPECT_FALSE(Begin(kHome));
+  EXPECT_TRUE(Begin(kElsewhere, kThread + 1));
+  clock_.Advance(NameTimeouts::kShortPause);
+  EXPECT_TRUE(Begin(kHome));
+}
+
+TEST_F(KernelNamesTest, AllGrantsOrThoseOfFilesCanBeRevoked) {
+  Grant(kHome);
+  names_.OnRequest(kThread);
+  is_directory_ = true;
+  Grant(kElsewhere);
+  EXPECT_EQ(names_.RevokeFiles(), std::vector{kHome});
+  EXPECT_EQ(names_.Revoke(InodeId()), (std::vector{kHome, kElsewhere}));
+}
+
+TEST_F(KernelNamesTest, AGrantFollowsItsNameThroughARename) {
+  Grant(kHome);
+  KernelNames::Rename rename{NameIn(kElsewhere), NameIn(kHome), /*exchanges=*/true};
+  EXPECT_EQ(names_.Follow(rename).size(), 1U);
+  EXPECT_EQ(names_.Follow(rename).size(), 1U);
+  names_.Drop(rename.originals);
+  EXPECT_TRUE(Poll(kHome));
+  clock_.Advance(KernelNames::kMaxTakeTime / 2);
+  names_.OnRequest(kThread);
   ExpectNamesLast(kElsewhere, kNameLife);
 }
 
 TEST_F(KernelNamesTest, NothingIsGrantedToAnUnknownThreadOrBeforeItIsEnabled) {
   EXPECT_FALSE(Begin(kHome, 0));
+  is_directory_ = true;
   KernelNames disabled(clock_, kTestTick, ObserveThread);
-  EXPECT_FALSE(disabled.BeginGrant(kThread, {kHome, "name"}, kChild));
+  EXPECT_FALSE(disabled.BeginGrant(kThread, NameIn(kHome), Child()));
+}
+
+TEST_F(KernelNamesTest, AKernelWithoutExpiryGetsOnlyShortGrantsOfDirectories) {
+  KernelNames old(clock_, kTestTick, ObserveThread);
+  old.Enable();
+  EXPECT_FALSE(old.BeginGrant(kThread, NameIn(kHome), Child()));
+  is_directory_ = true;
+  EXPECT_EQ(old.BeginGrant(kThread, NameIn(kHome), Child()).value().timeout, NameTimeouts::kShort);
 }
 
 TEST(ThreadActivityTest, TheStateAndTheRunTimeAreRead) {
@@ -155,7 +235,8 @@ TEST(ThreadActivityTest, ARunningThreadDoesNotRestAndOneThatHasEndedDoes) {
   EXPECT_TRUE(ObserveThread(static_cast<uint32_t>(child)).rests);
 }
 
-// The root has the directories "leased" and "unleased", and the leased file "file".
+// The root has the directories "leased" and "unleased", and the leased name "file". No inode but
+// the root has a lease itself.
 class CountedLookups final : public FakeFileSystem {
  public:
   Result<Entry> Lookup(const Identity&, InodeId, std::string_view name) override {
@@ -184,7 +265,7 @@ TEST_F(PlayedMountTest, ANameThatMovesOutOfItsLeaseIsLookedUpAgain) {
   });
 }
 
-TEST_F(PlayedMountTest, TheKernelKeepsOnlyTheLeasedNamesOfDirectories) {
+TEST_F(PlayedMountTest, WithoutTheInodesLeaseTheKernelKeepsOnlyLeasedNamesOfDirectories) {
   CountedLookups files;
   const auto count_lookups = [&](const std::string& name) {
     files.lookups = 0;
@@ -199,6 +280,56 @@ TEST_F(PlayedMountTest, TheKernelKeepsOnlyTheLeasedNamesOfDirectories) {
     EXPECT_LT(count_lookups("leased"), 100);
     EXPECT_EQ(count_lookups("unleased"), 100);
     EXPECT_EQ(count_lookups("file"), 100);
+  });
+}
+
+// Every name is a leased file.
+class LeasedFiles final : public FakeFileSystem {
+ public:
+  Result<Entry> Lookup(const Identity&, InodeId, std::string_view name) override {
+    ++lookups;
+    Result<Entry> entry = GetAttributes(InodeId(10 + name.size()));
+    entry->is_incomplete = name == "incomplete";
+    return entry;
+  }
+  Result<Entry> GetAttributes(InodeId inode) override {
+    Result<Entry> entry = FakeFileSystem::GetAttributes(inode);
+    if (inode != kRootInode) entry->attributes.st_mode = S_IFREG | 0644;
+    entry->valid = timing::kMountLease;
+    return entry;
+  }
+  bool IsNameLeased(InodeId, std::string_view, InodeId) override { return true; }
+  void SetKernelCache(KernelCache* cache) override { kernel = cache; }
+
+  int CountLookups(const std::string& path) {
+    lookups = 0;
+    close(open(path.c_str(), O_PATH));
+    return lookups;
+  }
+
+  std::atomic<int> lookups{0};
+  std::atomic<KernelCache*> kernel{nullptr};
+};
+
+TEST_F(PlayedMountTest, RuleL3ANameIsLookedUpAgainWhenAllLeasesAreLost) {
+  LeasedFiles files;
+  Play(files, [&] {
+    EXPECT_EQ(files.CountLookups(PathOf("file")), 1);
+    files.kernel.load()->RevokeNames(InodeId());
+    EXPECT_EQ(files.CountLookups(PathOf("file")), 1);
+  });
+}
+
+TEST_F(PlayedMountTest, JobsSeeTheLookupsOfIncompleteFilesAndRetriesSeeAll) {
+  LeasedFiles files;
+  Play(files, [&] {
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(files.CountLookups(PathOf("incomplete")), 1);
+    EXPECT_EQ(files.CountLookups(PathOf("file")), 1);
+    const Descriptor top(open(mount_point_.c_str(), O_RDONLY));
+    ScopeRequest retry{};
+    std::ranges::copy(std::string_view("1 1 14"), std::begin(retry.history));
+    EXPECT_EQ(ioctl(top.get(), kBeginScopeRequest, &retry), 0);
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(files.CountLookups(PathOf("file")), 1);
   });
 }
 

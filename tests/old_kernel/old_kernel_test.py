@@ -27,6 +27,7 @@ NEED_NEWER_KERNEL = ("system.the_time_of_birth_is_told_and_stays",
 def suite(seed):
     return [["python3", *line.split()] for line in (
         "tests/coherence/late_pages_test.py",
+        "tests/cluster/caching/cached_names_test.py",
         "tests/cluster/caching/moved_directories_test.py",
         "tests/cluster/caching/replaced_paths_test.py",
         f"{SMALL} tests/coherence/coherence_test.py --seed {seed} --seconds 90",

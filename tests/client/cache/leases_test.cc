@@ -156,34 +156,34 @@ TEST_F(LeasedTest, ARecalledDirectoryIsAskedForAgain) {
   EXPECT_EQ(RoundTrips(), 1u);
 }
 
-TEST_F(LeasedTest, RuleL3ARecallIsAnsweredWhenTheKernelsNamesHaveExpired) {
+TEST_F(LeasedTest, RuleL3ARecallIsAnsweredWhenTheKernelsNamesAreRevoked) {
   const InodeId child(mount_->MakeDirectory(who_, kRootInode, "d", 0755)->attributes.st_ino);
   EXPECT_TRUE(mount_->IsNameLeased(kRootInode, "d", child));
   EXPECT_FALSE(mount_->IsNameLeased(kRootInode, "d", kRootInode));
   FakeKernel kernel;
-  kernel.keeps_names = true;
+  std::atomic<bool> is_revoked{false};
+  kernel.on_revoke = [&](InodeId inode) {
+    EXPECT_FALSE(mount_->IsNameLeased(kRootInode, "d", child));
+    if (inode == kRootInode) is_revoked = true;
+  };
   mount_->SetKernelCache(&kernel);
-  std::thread recaller([&] {
-    EXPECT_TRUE(cluster_.metadata().Recall(kRootInode, v1::LEASE_NONE));
-    EXPECT_FALSE(kernel.keeps_names);
-  });
-  EXPECT_TRUE(Within(std::chrono::seconds(5), [&] { return kernel.name_recalls >= 10; }));
-  EXPECT_FALSE(mount_->IsNameLeased(kRootInode, "d", child));
-  kernel.keeps_names = false;
-  recaller.join();
+  EXPECT_TRUE(cluster_.metadata().Recall(kRootInode, v1::LEASE_NONE));
+  EXPECT_TRUE(is_revoked);
   mount_->SetKernelCache(nullptr);
 }
 
-TEST_F(LeasedTest, RuleL3ANewLeaderHearsFromTheMountWhenTheKernelsNamesHaveExpired) {
+TEST_F(LeasedTest, RuleL3ANewLeaderHearsFromTheMountWhenTheKernelsNamesAreRevoked) {
   FakeKernel kernel;
-  kernel.keeps_names = true;
+  std::atomic<bool> is_revoked_first{false};
+  kernel.on_revoke = [&](InodeId inode) {
+    if (inode == InodeId() && cluster_.script().Count(v1::METADATA_OPEN_SESSION) == 0)
+      is_revoked_first = true;
+  };
   mount_->SetKernelCache(&kernel);
   cluster_.script().ForgetEvents();
   cluster_.metadata().BeginNewTerm();
-  EXPECT_TRUE(Within(std::chrono::seconds(30), [&] { return kernel.name_recalls >= 10; }));
-  EXPECT_EQ(cluster_.script().Count(v1::METADATA_OPEN_SESSION), 0u);
-  kernel.keeps_names = false;
   EXPECT_TRUE(cluster_.script().AwaitCount(v1::METADATA_OPEN_SESSION, 1));
+  EXPECT_TRUE(is_revoked_first);
   mount_->SetKernelCache(nullptr);
 }
 

@@ -91,8 +91,6 @@ class LockedKernel final : public KernelCache {
     dropped.push_back({begin, end});
   }
   void RaiseSize(InodeId, uint64_t) override {}
-  bool RecallNames(InodeId) override { return true; }
-  bool PollNames(InodeId) override { return true; }
 
   absl::Notification unlocked;
   std::vector<ByteRange> dropped;
