@@ -25,7 +25,8 @@ Result<Entry> FindAttributes(fuse_req_t request, fuse_ino_t inode) {
 }
 
 void GetAttributes(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
-  const Result<Entry> entry = AfterRevokedNames(request, FindAttributes(request, inode));
+  const Result<Entry> entry =
+      AfterRevokedNames(request, FindAttributes(request, inode), /*is_getattr=*/true);
   const bool birth_time_wanted = file != nullptr && file->fh == kBirthTimeWanted;
   if (!birth_time_wanted || !entry.has_value()) return ReplyAttributes(request, entry);
   const StatxOut answer = StatxFrom(*entry, AttributeTimeout(request, *entry));

@@ -258,6 +258,11 @@ DirectoryNodes::Choice DirectoryNodes::MakeOffer(const Lookup& lookup, NodeId id
   return choice;
 }
 
+bool DirectoryNodes::HasOffer(uint32_t thread) const {
+  const absl::MutexLock lock(&mu_);
+  return callers_.contains(thread);
+}
+
 bool DirectoryNodes::IsWatched(NodeId node) const {
   if (!has_callers_) return false;
   const absl::MutexLock lock(&mu_);

@@ -56,6 +56,8 @@ class DirectoryNodes {
   // Returns whether an offer needs to see the kernel's permission checks of the node. The kernel
   // must not cache its attributes meanwhile.
   bool IsWatched(NodeId node) const;
+  // Returns whether the thread has an open offer, which may have cost its system call the retry.
+  bool HasOffer(uint32_t thread) const;
 
   void OnRequest(uint32_t thread, NodeId node, Step step);
   // May wait briefly for a FORGET that another thread is processing.

@@ -129,10 +129,15 @@ fuse_entry_param EntryParameters(const struct stat& attributes) {
   return parameters;
 }
 
-Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry) {
+Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry, bool is_getattr) {
   if (!entry || !S_ISDIR(entry->attributes.st_mode)) return entry;
   const InodeId directory(entry->attributes.st_ino);
-  ASSIGN_OR_RETURN(const Duration waited, KernelLinkOf(request).expirer().AwaitExpired(directory));
+  KernelLink& link = KernelLinkOf(request);
+  const auto may_restart = [&, thread = KernelLink::CallingThread()] {
+    return is_getattr && !link.retries().IsRetrying(thread) && !link.nodes().HasOffer(thread) &&
+           IsChangingName(thread);
+  };
+  ASSIGN_OR_RETURN(const Duration waited, link.expirer().AwaitExpired(directory, may_restart));
   for (Duration* timeout : {&entry->valid, &entry->name_valid})
     *timeout = std::max(*timeout - waited, Duration::zero());
   return entry;

@@ -104,8 +104,9 @@ inline double Seconds(Duration time) {
 fuse_entry_param EntryParameters(const struct stat& attributes);
 
 // The attributes of a directory let the kernel use the names in it. This waits until the revoked
-// ones have expired (rule L3), and must precede each lookup or getattr reply.
-Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry);
+// ones have expired (rule L3), and must precede each lookup or getattr reply. Only a getattr
+// may get ESTALE instead: a failed lookup would detach the mounts below the directory.
+Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry, bool is_getattr = false);
 
 void ReplyStatus(fuse_req_t request, const Status& status);
 // REQUIRES: the entry is no directory.

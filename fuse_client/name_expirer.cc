@@ -18,6 +18,7 @@ namespace cairn::fuse {
 namespace {
 
 constexpr Duration kExpiryPollInterval = std::chrono::milliseconds(2);
+constexpr Duration kExpiryRestartTime = 3 * NameTimeouts::kShort;
 constexpr Duration kExpiryStallTime = std::chrono::milliseconds(250);
 constexpr unsigned kLastDescriptor = ~0U;
 
@@ -122,7 +123,8 @@ void NameExpirer::Notify(InodeId directory) {
   notifying_.erase(directory);
 }
 
-Result<Duration> NameExpirer::AwaitExpired(InodeId directory) {
+Result<Duration> NameExpirer::AwaitExpired(InodeId directory,
+                                           absl::FunctionRef<bool()> may_restart) {
   if (!names_.HasRevoked(directory)) return Duration::zero();
   const BootTime began = SystemClock().Now();
   const auto waited = [began] { return SystemClock().Now() - began; };
@@ -130,6 +132,12 @@ Result<Duration> NameExpirer::AwaitExpired(InodeId directory) {
   while (names_.HasRevoked(directory)) {
     if (deadline.Passed())
       return Fail(ErrorCode::kDeadlineExceeded, "timed out expiring the kernel's cached names");
+    if (waited() >= kExpiryRestartTime && may_restart()) {
+      // There is only one retry, so it must find no further name here to be revoked.
+      names_.OnChange(directory);
+      RevokeIn(directory);
+      return Fail(ErrorCode::kStaleHandle, "the directory's cached names are being expired");
+    }
     BeginExpiry(directory);
     names_.AwaitDropped(directory, std::max(kExpiryPollInterval, waited() / 16));
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "common/descriptor.h"
 #include "common/status.h"
@@ -37,8 +38,10 @@ class NameExpirer {
   void RevokeIn(InodeId directory);
   void RevokeFiles();
 
-  // Waits until the directory has no revoked name, and returns how long that took.
-  Result<Duration> AwaitExpired(InodeId directory);
+  // Waits until the directory has no revoked name, and returns how long that took. The caller
+  // may hold the lock that the expiry needs. If `may_restart` allows, a long wait therefore ends
+  // with kStaleHandle, which makes the kernel unlock the directory and repeat the system call.
+  Result<Duration> AwaitExpired(InodeId directory, absl::FunctionRef<bool()> may_restart);
 
  private:
   static constexpr int kNotifierThreads = 4;

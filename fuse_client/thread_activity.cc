@@ -1,5 +1,7 @@
 #include "fuse_client/thread_activity.h"
 
+#include <sys/syscall.h>
+
 #include <cerrno>
 #include <charconv>
 #include <csignal>
@@ -32,6 +34,39 @@ ThreadActivity ObserveThread(uint32_t thread) {
   const std::string directory = "/proc/" + std::to_string(thread);
   return ParseThreadActivity(ReadProcFile(directory + "/status"),
                              ReadProcFile(directory + "/schedstat"));
+}
+
+bool IsChangingName(uint32_t thread) {
+  const std::string call = ReadProcFile("/proc/" + std::to_string(thread) + "/syscall");
+  int number = -1;
+  if (std::from_chars(call.data(), call.data() + call.size(), number).ec != std::errc())
+    return false;
+  switch (number) {
+#ifdef SYS_open  // Newer architectures have only the *at calls.
+    case SYS_open:
+    case SYS_creat:
+    case SYS_mkdir:
+    case SYS_rmdir:
+    case SYS_link:
+    case SYS_symlink:
+    case SYS_unlink:
+    case SYS_rename:
+#endif
+#ifdef SYS_renameat
+    case SYS_renameat:
+#endif
+    case SYS_openat:
+    case SYS_openat2:
+    case SYS_mkdirat:
+    case SYS_mknodat:
+    case SYS_linkat:
+    case SYS_symlinkat:
+    case SYS_unlinkat:
+    case SYS_renameat2:
+      return true;
+    default:
+      return false;
+  }
 }
 
 bool MayBeInPageFault(uint32_t thread, bool about_to_wait) {

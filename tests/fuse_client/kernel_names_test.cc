@@ -283,13 +283,14 @@ TEST_F(PlayedMountTest, WithoutTheInodesLeaseTheKernelKeepsOnlyLeasedNamesOfDire
   });
 }
 
-// Every name is a leased file.
+// Every name is a leased file, except in a retry. The first lookup of "recalling" recalls the root.
 class LeasedFiles final : public FakeFileSystem {
  public:
   Result<Entry> Lookup(const Identity&, InodeId, std::string_view name) override {
     ++lookups;
     Result<Entry> entry = GetAttributes(InodeId(10 + name.size()));
     entry->is_incomplete = name == "incomplete";
+    if (name == "recalling" && recalling_lookups++ == 0) kernel.load()->RevokeNames(kRootInode);
     return entry;
   }
   Result<Entry> GetAttributes(InodeId inode) override {
@@ -299,6 +300,10 @@ class LeasedFiles final : public FakeFileSystem {
     return entry;
   }
   bool IsNameLeased(InodeId, std::string_view, InodeId) override { return true; }
+  Result<PinnedInodePtr> LookupAndPin(const Identity&, InodeId, std::string_view) override {
+    ++retries;
+    return Fail(Gone());
+  }
   void SetKernelCache(KernelCache* cache) override { kernel = cache; }
 
   int CountLookups(const std::string& path) {
@@ -308,6 +313,8 @@ class LeasedFiles final : public FakeFileSystem {
   }
 
   std::atomic<int> lookups{0};
+  std::atomic<int> recalling_lookups{0};
+  std::atomic<int> retries{0};
   std::atomic<KernelCache*> kernel{nullptr};
 };
 
@@ -317,6 +324,16 @@ TEST_F(PlayedMountTest, RuleL3ANameIsLookedUpAgainWhenAllLeasesAreLost) {
     EXPECT_EQ(files.CountLookups(PathOf("file")), 1);
     files.kernel.load()->RevokeNames(InodeId());
     EXPECT_EQ(files.CountLookups(PathOf("file")), 1);
+  });
+}
+
+TEST_F(PlayedMountTest, RuleL4ACallThatBlocksAnExpiryIsRestarted) {
+  LeasedFiles files;
+  Play(files, [&] {
+    // Both lookups and the next permission check come with the directory locked.
+    EXPECT_EQ(rename(PathOf("file").c_str(), PathOf("recalling").c_str()), -1);
+    EXPECT_EQ(errno, ENOENT);
+    EXPECT_GT(files.retries, 0);
   });
 }
 
