@@ -35,7 +35,7 @@ from .targets import TARGETS, Cairn
 from .workloads import WORKLOADS, Bench, Row
 
 PACKAGES = ("e2fsprogs", "iproute2", "util-linux")
-DELAY_PACKAGES = ("vde-wirefilter", "vdeplug")
+DELAY_PACKAGES = ("vde-switch", "vde-wirefilter")
 QUICK_SCALE = 0.05
 DEFAULT_MBIT = 200
 ALL_WORKLOADS: dict[str, object] = {**WORKLOADS, **COPYING, "ingest": ingest}

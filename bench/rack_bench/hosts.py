@@ -10,7 +10,7 @@ import tempfile
 import time
 from collections.abc import Iterator, Sequence
 
-from comparison.processes import run
+from comparison.processes import run, wait_until
 
 MIB = 1 << 20
 SERVER_COUNT = 6
@@ -110,10 +110,14 @@ class Rack(contextlib.ExitStack):
         for tap, bridge in (("tap0", "bridge"), ("tap1", "far")):
             self._ip(SWITCH, "tuntap", "add", tap, "mode", "tap")
             self._ip(SWITCH, "link", "set", tap, "master", bridge, "txqueuelen", "10000", "up")
-        self.start("wire", SWITCH, "dpipe", "vde_plug", "tap://tap0", "=", "wirefilter", "--delay",
-                   self.delay_ms, "=", "vde_plug", "tap://tap1")
-        # The wire is three processes, which would outlive the first.
+        # The hub is a daemon and the wire a pipeline, so they outlive the commands below.
         self.callback(self._end_processes_of, SWITCH)
+        hub = self.root / "hub"
+        run(*self.enter(SWITCH), "vde_switch", "--daemon", "--hub", "--tap", "tap0", "--sock", hub)
+        wait_until((hub / "ctl").exists, 10, "vde_switch")
+        # wirefilter exits when its input ends. Connecting it with dpipe would corrupt packets.
+        self.start("wire", SWITCH, "sh", "-c", 'sleep infinity | wirefilter -v "$1" -d "$2"', "sh",
+                   f"{hub}:tap://tap1", self.delay_ms)
         return "far"
 
     def _end_processes_of(self, host: str) -> None:

@@ -2,15 +2,17 @@
 
 import concurrent.futures
 import dataclasses
+import functools
 import mmap
 import os
 import pathlib
 import random
 import signal
+import tarfile
 import time
 from collections.abc import Callable, Iterator
 
-from comparison.processes import Failure
+from comparison.processes import Failure, run
 
 from .disks import SlowDisks
 from .files import PATTERN, at_once, ninth_decile_ms, read, timed, write
@@ -194,6 +196,31 @@ def data_set(bench: Bench) -> Iterator[Row]:
               (bench.target.rack.received_bytes("c2") - before) / MIB)
 
 
+def cold_tar(bench: Bench) -> Iterator[Row]:
+    """A new mount runs tar on a directory with 10,000 files of 16 KiB."""
+    rack, count, size = bench.target.rack, bench.scaled(10_000), 4 * BLOCK
+    contents = {f"archived/{number}": PATTERN[number:number + size] for number in range(count)}
+    with rack.links(rack.servers + CLIENTS, 100):
+        place = bench.target.mount("c1")
+        (place / "archived").mkdir()
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(pathlib.Path.write_bytes, map(place.joinpath, contents),
+                          contents.values()))
+        bench.target.mount("c1")
+    archive, source = rack.root / "cold.tar", bench.target.mount("c2")
+    before = rack.received_bytes("c2")
+    seconds = timed(functools.partial(run, seconds=1800), "tar", "cf", archive, "-C", source,
+                    "archived")
+    received = rack.received_bytes("c2") - before
+    with tarfile.open(archive) as tar:
+        if contents != {each.name: file.read() for each in tar if (file := tar.extractfile(each))}:
+            raise Failure("the archive differs from the files that were written")
+    archive.unlink()
+    yield Row("cold tar of files of 16 KiB, s", seconds)
+    yield Row("cold tar of files of 16 KiB, MiB/s", count * size / MIB / seconds, bench.links())
+    yield Row("cold tar of files of 16 KiB, MiB received", received / MIB)
+
+
 def frozen_server(bench: Bench) -> Iterator[Row]:
     """One server stops answering without closing its connections."""
     names = bench.store_parts()
@@ -270,5 +297,5 @@ def slow_disks(bench: Bench) -> Iterator[Row]:
 # Those that harm a server come last. "disks" gets a rack of its own.
 WORKLOADS: dict[str, Callable[[Bench], Iterator[Row]]] = {
     "write": large_writes, "tree": tree, "read": large_read, "hot": hot_file, "beside": beside_bulk,
-    "checkpoint": checkpoint, "dataset": data_set, "frozen": frozen_server, "sick": slow_link,
-    "disks": slow_disks}
+    "checkpoint": checkpoint, "dataset": data_set, "tar": cold_tar, "frozen": frozen_server,
+    "sick": slow_link, "disks": slow_disks}

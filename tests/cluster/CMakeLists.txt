@@ -269,7 +269,7 @@ set_tests_properties(cluster_dashboard cluster_files_at_risk PROPERTIES RESOURCE
 set(bench ${PROJECT_SOURCE_DIR}/bench)
 cairn_suite(bench_rack nightly ALONE
   COMMAND ${bench}/rack --bin ${CMAKE_BINARY_DIR}/bin --targets cairn --quick --rounds 1 --source /usr/include/c++
-          --only write,tree,read,hot,beside,checkpoint,dataset,frozen,sick,repair,busy,grow,ingest)
+          --only write,tree,read,hot,beside,checkpoint,dataset,tar,frozen,sick,repair,busy,grow,ingest)
 cairn_suite(bench_scale nightly ALONE COMMAND ${bench}/scale --bin ${CMAKE_BINARY_DIR}/bin --disks 48)
 cairn_suite(bench_many_files nightly 8 COMMAND ${bench}/many_files.py --files 200000)
 
