@@ -6,7 +6,7 @@ cairn_library(cairn_delegation
 cairn_library(cairn_client
   SOURCES file_operations.cc file_state.cc file_system.cc file_table.cc metadata_operations.cc range_operations.cc
           cache/kernel_invalidator.cc cache/metadata_cache.cc cache/recall_handler.cc chunks/chunk_client.cc
-          cache/stale_pages.cc inode_pins.cc
+          cache/stale_pages.cc inode_pins.cc cache/directory_scan.cc read/directory_readahead.cc read/read_order.cc
           chunks/cluster_map.cc chunks/file_tokens.cc chunks/token_renewal.cc chunks/unsynced_chunks.cc
           local_read/local_connection.cc local_read/local_grant.cc local_read/local_page_view.cc
           local_read/local_reads.cc locks/held_locks.cc locks/lock_manager.cc metadata/access_times.cc

@@ -30,11 +30,13 @@ CacheLimits DivideCacheMemory(uint64_t bytes) {
   // Pages that are not kept cost more than attributes that are not, so small hosts favour them.
   const uint64_t rest = bytes - for_files;
   const uint64_t for_pages = std::clamp(kMillionPageVersionsBytes, rest / 6, rest / 3);
-  return {.metadata_bytes = bytes - for_files - for_pages,
+  const uint64_t for_listings = (rest - for_pages) / 16;
+  return {.metadata_bytes = rest - for_pages - for_listings,
           .page_versions = for_pages / PageVersions::kBytesPerFile,
           .idle_files = share_of(kFullIdleFiles),
           .closed_files = share_of(kFullClosedFiles),
-          .unsynced_files = share_of(kFullUnsyncedFiles)};
+          .unsynced_files = share_of(kFullUnsyncedFiles),
+          .listing_bytes = for_listings};
 }
 
 uint64_t DefaultCacheMemory(uint64_t host_bytes) {

@@ -12,6 +12,7 @@ struct CacheLimits {
   size_t idle_files = 0;
   size_t closed_files = 0;
   size_t unsynced_files = 0;  // This bounds UnsyncedFiles.
+  size_t listing_bytes = 0;   // This bounds ReadOrder.
 };
 
 // Returns limits under which those parts together take about `bytes` at most.

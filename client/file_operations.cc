@@ -194,7 +194,7 @@ std::optional<FileOperations::Opened> FileOperations::OpenCached(SessionId sessi
     file = OpenUnderLease(session, who, *cached);
   }
   if (file == nullptr) return std::nullopt;
-  return MakeHandle(file, *std::move(cached), flags);
+  return MakeHandle(file, *std::move(cached), who, flags);
 }
 
 FileStatePtr FileOperations::OpenUnderLease(SessionId session, const Identity& who,
@@ -265,12 +265,13 @@ Result<FileOperations::Opened> FileOperations::FinishOpen(v1::EntryResponse resp
   // So it asks as root then, if it may.
   const bool asks_as_root = token == kDeferredToken && !mount_.metadata.delegation().IsConfined();
   writer.tokens().Learn(token, flags, asks_as_root ? v1::Caller() : ToCaller(who));
-  return MakeHandle(*file, std::move(response), flags);
+  return MakeHandle(*file, std::move(response), who, flags);
 }
 
 FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
-                                                  v1::EntryResponse response, int flags) {
-  auto handle = std::make_shared<FileHandle>(file, flags);
+                                                  v1::EntryResponse response, const Identity& who,
+                                                  int flags) {
+  auto handle = std::make_shared<FileHandle>(file, who, flags);
   if ((flags & O_ACCMODE) == O_RDONLY) file->writer().MakeHandleReader();
   if ((flags & O_ACCMODE) == O_RDWR) file->OnOpenForMapping();
   // Without a lease the version may not show what sharers write, and nobody would recall the pages.
@@ -295,6 +296,12 @@ Result<std::vector<Payload>> FileOperations::Read(FileHandle& handle, uint64_t o
   file.OnFilled(wanted);
   const bool leased = mount_.cache.MayRead(file.id());
   NoteRead(handle);
+  if (!Writes(handle.flags) && handle.MarkRead()) {
+    // This mount's own writes recall nothing. They are either uncommitted or in a newer version.
+    readahead_.OnFirstRead(handle.opener(), handle, file.reader(), [&](uint64_t version) {
+      return file.writer().IsClean() && file.writer().CommittedAttributes().version() == version;
+    });
+  }
   Result<std::vector<Payload>> bytes = file.reader().Read(handle.readahead(), offset, length);
   // While no metaserver answers, the kernel keeps such pages. They go when one answers again.
   if (!leased && mount_.cache.IsRenewed()) mount_.kernel.OnPagesWithoutLease(file.pages());

@@ -15,8 +15,8 @@ class FileOperations {
  public:
   using Opened = MountedFileSystem::Opened;
 
-  FileOperations(const MountParts& mount, MetadataOperations& names)
-      : mount_(mount), names_(names) {}
+  FileOperations(const MountParts& mount, MetadataOperations& names, DirectoryReadahead& readahead)
+      : mount_(mount), names_(names), readahead_(readahead) {}
 
   Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,
                         int flags);
@@ -64,12 +64,14 @@ class FileOperations {
   Result<Opened> SendOpen(MetadataClient& metadata, const Identity& who, InodeId inode, int flags);
   Result<Opened> FinishOpen(v1::EntryResponse response, SessionId session, const Identity& who,
                             int flags);
-  Opened MakeHandle(const FileStatePtr& file, v1::EntryResponse response, int flags);
+  Opened MakeHandle(const FileStatePtr& file, v1::EntryResponse response, const Identity& who,
+                    int flags);
   // Returns false if no metaserver answers.
   Result<bool> RequestReadLease(FileState& file, ByteRange bytes);
 
   const MountParts mount_;
   MetadataOperations& names_;
+  DirectoryReadahead& readahead_;
   // Until then reads do not ask for leases, because no metaserver has answered.
   std::atomic<BootTime> skip_leases_until_{};
 };

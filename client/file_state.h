@@ -100,9 +100,10 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
 // Thread-safe.
 class FileHandle final : public OpenFile {
  public:
-  FileHandle(FileStatePtr file, int open_flags)
+  FileHandle(FileStatePtr file, const Identity& who, int open_flags)
       : OpenFile(file->id(), file->session(), open_flags),
         file_(std::move(file)),
+        opener_{who.uid, who.gid, who.groups},
         errors_at_open_(file_->writer().ErrorCursorForNewHandle()),
         errors_seen_(errors_at_open_) {}
   // Every OpenFile that a mount hands out is a FileHandle.
@@ -111,6 +112,9 @@ class FileHandle final : public OpenFile {
   FileState& file() { return *file_; }
   FileWriter& writer() { return file_->writer(); }
   ReadaheadPolicy& readahead() { return readahead_; }
+  const Identity& opener() const { return opener_; }
+  // Returns true for the first call.
+  bool MarkRead() { return !was_read_.exchange(true); }
   // Returns the error of a lost write, once (write/write_errors.h).
   Status TakeError() { return writer().TakeError(errors_seen_); }
   // Returns whether it has had such an error, taken or not.
@@ -121,9 +125,11 @@ class FileHandle final : public OpenFile {
 
  private:
   const FileStatePtr file_;
+  const Identity opener_;
   const WriteErrors::Cursor errors_at_open_;
   WriteErrors::Cursor errors_seen_;
   ReadaheadPolicy readahead_;
+  std::atomic<bool> was_read_{false};
   std::atomic<InodeId> cloned_from_{};
 };
 

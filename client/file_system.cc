@@ -182,9 +182,11 @@ class Mount final : public MountedFileSystem {
   Result<std::vector<DirectoryItem>> ReadDirectory(const Identity& who, InodeId inode,
                                                    uint64_t cookie, uint32_t limit,
                                                    bool attributes) override {
-    return Either(
+    auto items = Either(
         inode, [&] { return unleased_names_.ReadDirectory(who, inode, cookie, limit); },
         [&] { return metadata_operations_.ReadDirectory(who, inode, cookie, limit, attributes); });
+    if (items) readahead_.OnListed(inode, cookie, *items);
+    return items;
   }
   Result<std::string> GetXattr(const Identity& who, InodeId inode, std::string_view name) override {
     return Either(
@@ -448,6 +450,12 @@ class Mount final : public MountedFileSystem {
   Result<Entry> Shown(Result<Entry> entry);
   Result<OpenFilePtr> OpenLeased(const Identity& who, InodeId inode, int flags, Deadline deadline);
   Result<std::shared_ptr<void>> Hold(const Identity& who, InodeId inode, int flags);
+  std::optional<PrefetchTarget> FindPrefetchTarget(const Identity& who, const ListedFile& file,
+                                                   Deadline deadline) {
+    return peeked_.Covers(file.inode)
+               ? unleased_opens_.FindPrefetchTarget(who, file.inode, deadline)
+               : metadata_operations_.FindPrefetchTarget(who, file, deadline);
+  }
   void NoteName(InodeId parent, std::string_view name, const struct stat& attributes);
   Result<Entry> Noted(InodeId parent, std::string_view name, Result<Entry> entry) {
     if (entry) NoteName(parent, name, entry->attributes);
@@ -524,7 +532,9 @@ class Mount final : public MountedFileSystem {
   const MountParts parts_{options_,      session_,   metadata_, cache_, kernel_,
                           access_times_, near_full_, chunks_,   files_};
   MetadataOperations metadata_operations_{parts_};
-  FileOperations file_operations_{parts_, metadata_operations_};
+  DirectoryReadahead readahead_{read_context_, limits_.listing_bytes,
+                                std::bind_front(&Mount::FindPrefetchTarget, this)};
+  FileOperations file_operations_{parts_, metadata_operations_, readahead_};
   RangeOperations range_operations_{parts_, metadata_operations_, file_operations_};
   WriteBack write_back_{parts_, unsynced_, file_operations_};
   IncompleteFiles incomplete_{parts_, *this};
@@ -545,8 +555,8 @@ class Mount final : public MountedFileSystem {
                      [this] { unleased_opens_.LeaseAllThawed(); }};
   FeedLag feed_lag_{clock_, peeked_.MaxLag()};
   UnleasedNames unleased_names_{peeked_};
-  UnleasedOpens unleased_opens_{
-      {peeked_, map_, read_context_, kernel_, std::bind_front(&Mount::OpenLeased, this)}};
+  UnleasedOpens unleased_opens_{{peeked_, map_, read_context_, readahead_, kernel_,
+                                 std::bind_front(&Mount::OpenLeased, this)}};
   std::once_flag end_once_;
 };
 
@@ -763,6 +773,7 @@ Result<Mount::Opened> Mount::Open(const Identity& who, InodeId inode, int flags)
     return opened;
   };
   if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0) return leased();
+  readahead_.AwaitMetadata(inode);
   // After this error the kernel looks the whole path up again.
   if (peeked_.ForgetIfThawed(inode))
     return Fail(ErrorCode::kStaleHandle, "the directory tree has been thawed");
@@ -840,11 +851,13 @@ void Mount::CloseUnusedFiles() {
   incomplete_.StoreMarksSoon();
   held_.ReleaseSynced();
   local_.DropStale();
+  readahead_.DropUnused();
   files_.CloseIdleWithoutLease();
   pool_.RunAfter(LocalReads::kLookEvery, [this] { CloseUnusedFiles(); });
 }
 
 void Mount::EndSession() {
+  readahead_.Stop();
   held_.Stop();
   if (held_.ReleaseSynced()) (void)ReportCloses(Deadline::After(kCloseSessionTimeout)).ok();
   unleased_pool_.Stop();

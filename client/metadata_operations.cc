@@ -142,8 +142,8 @@ Result<v1::EntryResponse> MetadataOperations::FetchEntry(const Identity& who, In
   return mount_.metadata.Query<v1::EntryResponse>(v1::METADATA_LOOKUP, request);
 }
 
-Result<v1::EntryResponse> MetadataOperations::FetchAttributes(InodeId inode,
-                                                              const Identity* reader) {
+Result<v1::EntryResponse> MetadataOperations::FetchAttributes(InodeId inode, const Identity* reader,
+                                                              std::optional<Deadline> deadline) {
   v1::GetAttributesRequest request;
   if (reader != nullptr && mount_.session.may_open_under_lease()) {
     request.set_wants_token(true);
@@ -151,7 +151,9 @@ Result<v1::EntryResponse> MetadataOperations::FetchAttributes(InodeId inode,
   }
   request.set_inode(inode.value);
   request.set_session(mount_.session.Current().value);
-  return mount_.metadata.Query<v1::EntryResponse>(v1::METADATA_GET_ATTRIBUTES, request);
+  return mount_.metadata.Query<v1::EntryResponse>(
+      v1::METADATA_GET_ATTRIBUTES, request,
+      deadline.value_or(Deadline::After(mount_.metadata.timeout())));
 }
 
 Result<v1::EntryResponse> MetadataOperations::FindAttributes(InodeId inode,
@@ -214,21 +216,73 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
   if (!found.is_inherited()) CacheName(found.also(), parent, name, inode);
   if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such file or directory");
   if (found.lease() == v1::LEASE_NONE && FindInUse(inode) != nullptr) return FindAttributes(inode);
+  if (found.lease() != v1::LEASE_NONE && !MayBeInherited(parent, name)) {
+    PrefetchAfterMiss(who, parent);
+  }
   return found;
 }
 
 void MetadataOperations::PrefetchAround(const Identity& who, InodeId parent,
                                         std::string_view name) {
   const auto page = mount_.cache.NoteMissingInode(parent, name);
+  if (page) (void)PrefetchPage(who, parent, *page);
+}
+
+void MetadataOperations::PrefetchAfterMiss(const Identity& who, InodeId parent) {
+  const std::optional<v1::Attributes> directory = mount_.cache.FindAttributes(parent);
+  if (!directory || !cairn::CheckAccess(*directory, ToCaller(who), kMayRead).ok()) return;
+  // The listing would wait for this mount's queued changes.
+  if (mount_.metadata.delegation().AnswersAtOnce(parent)) return;
+  const std::optional<ListingPage> page = mount_.cache.NoteMissingName(parent);
   if (!page) return;
+  if (const auto reply = PrefetchPage(who, parent, *page))
+    mount_.cache.ContinueScan(parent, *reply);
+}
+
+Result<v1::ReadDirectoryResponse> MetadataOperations::PrefetchPage(const Identity& who,
+                                                                   InodeId directory,
+                                                                   ListingPage page) {
   v1::ReadDirectoryRequest request;
-  request.set_inode(parent.value);
-  request.set_cookie(page->cookie);
-  request.set_limit(page->entries);
+  request.set_inode(directory.value);
+  request.set_cookie(page.cookie);
+  request.set_limit(page.entries);
   request.set_attributes(true);
-  // A listing waits for the writers of all its files. After a failure each name is asked for alone.
+  request.set_wants_tokens(true);  // Without `by_open_handle`, this marks a prefetch.
+  // A leader of release 0.3 waits for the writers of all files. After a failure each name is asked
+  // for alone.
   constexpr Duration kPatience = std::chrono::milliseconds(500);
-  (void)FetchListing(who, std::move(request), kPatience);
+  return FetchListing(who, std::move(request), kPatience);
+}
+
+std::optional<PrefetchTarget> MetadataOperations::FindPrefetchTarget(const Identity& who,
+                                                                     const ListedFile& file,
+                                                                     Deadline deadline) {
+  MetadataCache& cache = mount_.cache;
+  const InodeId inode = file.inode;
+  const uint64_t ticket = cache.Ticket();
+  const SessionId session = mount_.session.Current();
+  const auto may = [&](const v1::Attributes& attributes, uint32_t mask) {
+    return cairn::CheckAccess(attributes, ToCaller(who), mask).ok();
+  };
+  // A recall drops the directory's names, so readahead stops where another mount makes changes.
+  const std::optional<DelegatedName> known = FindKnownName(file.directory, file.name);
+  if (!known || known->child != inode || !may(known->directory, kMayExecute)) return std::nullopt;
+  if (!mount_.session.may_open_under_lease() || cache.MayWrite(inode) ||
+      mount_.metadata.delegation().AnswersAtOnce(inode)) {
+    return std::nullopt;
+  }
+  if (cache.VersionOf(inode) == 0) PrefetchAround(who, file.directory, file.name);
+  std::optional<v1::EntryResponse> entry = cache.Find(inode);
+  const auto is_usable = [&] {
+    return entry && !entry->token().empty() && entry->file().has_layout();
+  };
+  if (entry && !may(entry->attributes(), kMayRead)) return std::nullopt;
+  if (!is_usable() && FetchAttributes(inode, &who, deadline)) entry = cache.Find(inode);
+  if (!is_usable() || !may(entry->attributes(), kMayRead)) return std::nullopt;
+  const auto is_current = [&cache, ticket, inode, version = entry->attributes().version()] {
+    return cache.MayRead(inode, version) && cache.IsUnrecalled(ticket, inode);
+  };
+  return PrefetchTarget{*std::move(entry), session, std::nullopt, is_current};
 }
 
 Result<v1::ReadDirectoryResponse> MetadataOperations::FetchListing(const Identity& who,
@@ -236,7 +290,6 @@ Result<v1::ReadDirectoryResponse> MetadataOperations::FetchListing(const Identit
                                                                    Duration timeout) {
   *request.mutable_caller() = ToCaller(who);
   request.set_session(mount_.session.Current().value);
-  request.set_wants_tokens(request.attributes() && mount_.session.may_open_under_lease());
   request.set_with_inherited(SlotOf(InodeId(request.inode())) == kListingSlot);
   const uint64_t ticket = mount_.cache.Ticket();
   ASSIGN_OR_RETURN(auto response,
@@ -624,6 +677,7 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
   request.set_limit(std::clamp(limit, 1u, kMostEntries));
   request.set_attributes(attributes);
   request.set_by_open_handle(true);
+  request.set_wants_tokens(attributes && mount_.session.may_open_under_lease());
   auto listing = FetchListing(who, std::move(request), mount_.metadata.timeout());
   // An export reports a removed directory as stale. Unlike that of a snapshot, it was empty.
   if (!listing && listing.error().code() == ErrorCode::kStaleHandle && !IsInSnapshot(inode)) {

@@ -9,6 +9,7 @@
 
 #include "client/metadata/conversions.h"
 #include "client/mount_parts.h"
+#include "client/read/directory_readahead.h"
 #include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
@@ -53,12 +54,17 @@ class MetadataOperations {
   // `opened_under` is 0 for a directory.
   Status SyncChanges(InodeId inode, SessionId opened_under);
 
+  // See DirectoryReadahead::FindTarget.
+  std::optional<PrefetchTarget> FindPrefetchTarget(const Identity& who, const ListedFile& file,
+                                                   Deadline deadline);
+
   // The calls on open files use these too.
 
   // Checks, without a round trip, that the name is valid and that it may be changed here.
   Status CheckChange(InodeId parent, std::string_view name) const;
   // With a `reader`, the reply may bring a token to open the file.
-  Result<v1::EntryResponse> FetchAttributes(InodeId inode, const Identity* reader = nullptr);
+  Result<v1::EntryResponse> FetchAttributes(InodeId inode, const Identity* reader = nullptr,
+                                            std::optional<Deadline> deadline = std::nullopt);
   // Returns the entry as programs are to see it, with this mount's uncommitted changes on top.
   Entry ToEntry(v1::EntryResponse response) const;
   // Records what `name` stands for at the directory's version in `also`. A child of 0 means that
@@ -78,6 +84,10 @@ class MetadataOperations {
   // The kernel lists most of a large directory without attributes. Once a program works through
   // such names, this fetches their attributes and tokens a page at a time.
   void PrefetchAround(const Identity& who, InodeId parent, std::string_view name);
+  // Does the same for a directory that was not listed, once lookups keep missing in it.
+  void PrefetchAfterMiss(const Identity& who, InodeId parent);
+  Result<v1::ReadDirectoryResponse> PrefetchPage(const Identity& who, InodeId directory,
+                                                 ListingPage page);
   // Completes and sends the request, and caches the reply.
   Result<v1::ReadDirectoryResponse> FetchListing(const Identity& who,
                                                  v1::ReadDirectoryRequest request,

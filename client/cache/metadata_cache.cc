@@ -19,6 +19,9 @@ constexpr size_t kBarePageBytes = 64;
 constexpr size_t kMostEvicted = 1U << 18;
 // Listing a page costs about as much as several dozen lookups.
 constexpr uint32_t kMissesBeforeListing = 8;
+// A directory is scanned only if the cache has this much space for each of its entries.
+constexpr size_t kCacheBytesPerScannedEntry = 1024;
+constexpr Duration kScanPauseAfterRecall = std::chrono::seconds(10);
 // A token is valid for an hour, and the file is to be read with it.
 constexpr Duration kTokenUsable = std::chrono::minutes(50);
 // A read recalls no leases, so cached access times go stale. Entries expire after this time,
@@ -249,8 +252,8 @@ void MetadataCache::AddBarePage(Node& node, const v1::ReadDirectoryResponse& lis
   name_bytes_ += kBarePageBytes;
 }
 
-std::optional<MetadataCache::ListingPage> MetadataCache::NoteMissingInode(InodeId directory,
-                                                                          std::string_view name) {
+std::optional<ListingPage> MetadataCache::NoteMissingInode(InodeId directory,
+                                                           std::string_view name) {
   absl::MutexLock lock(&mu_);
   const Node* node = FindNode(directory);
   if (node == nullptr || node->names == nullptr) return std::nullopt;
@@ -260,6 +263,22 @@ std::optional<MetadataCache::ListingPage> MetadataCache::NoteMissingInode(InodeI
   BarePage& page = found->second;
   if (cookie < page.first_cookie || ++page.misses != kMissesBeforeListing) return std::nullopt;
   return ListingPage{std::max<uint64_t>(page.first_cookie, 1) - 1, page.entries};
+}
+
+std::optional<ListingPage> MetadataCache::NoteMissingName(InodeId directory) {
+  absl::MutexLock lock(&mu_);
+  const Node* node = FindFresh(directory);
+  if (node == nullptr || node->names == nullptr) return std::nullopt;
+  const auto history = history_.find(directory);
+  if (history != history_.end() && clock_.Now() < history->second.no_scan_until)
+    return std::nullopt;
+  return node->names->scan.OnMiss(max_bytes_ / kCacheBytesPerScannedEntry);
+}
+
+void MetadataCache::ContinueScan(InodeId directory, const v1::ReadDirectoryResponse& page) {
+  absl::MutexLock lock(&mu_);
+  const Node* node = FindNode(directory);
+  if (node != nullptr && node->names != nullptr) node->names->scan.OnFetched(page);
 }
 
 void MetadataCache::Learn(uint64_t ticket, const v1::ReadDirectoryResponse& listing,
@@ -411,6 +430,7 @@ void MetadataCache::Downgrade(InodeId inode, v1::LeaseMode keep) {
       if (Node* node = FindNode(inode)) node->mode = std::min(node->mode, keep);
       return;
     }
+    history_.at(inode).no_scan_until = clock_.Now() + kScanPauseAfterRecall;
     Erase(inode);
   }
   if (kernel_ != nullptr) kernel_->OnLeaseLost(inode);

@@ -19,6 +19,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/metadata.pb.h"
+#include "client/cache/directory_scan.h"
 #include "client/cache/kernel_invalidator.h"
 #include "client/cache/stale_pages.h"
 #include "common/clock.h"
@@ -58,14 +59,13 @@ class MetadataCache {
   // The leader has taken this access time. Another version of the inode may have a chosen one.
   void LearnAccessTime(InodeId inode, uint64_t version, const v1::Time& time);
 
-  // A part of a directory, as ReadDirectoryRequest names it.
-  struct ListingPage {
-    uint64_t cookie = 0;
-    uint32_t entries = 0;
-  };
   // Notes that the name is cached and its inode is not. If a listing has brought the name without
   // attributes, and this has happened often on its page, it returns that page, once.
   std::optional<ListingPage> NoteMissingInode(InodeId directory, std::string_view name);
+  // Notes that the leader had to be asked for a name that exists, and returns a page that is worth
+  // fetching. Its reply goes to ContinueScan. A directory that was recalled lately gets none.
+  std::optional<ListingPage> NoteMissingName(InodeId directory);
+  void ContinueScan(InodeId directory, const v1::ReadDirectoryResponse& page);
 
   // The reply to a rename does not say which inodes it moved. What was cached before the request
   // tells that, but only if the rename changed the directory and nothing else did meanwhile.
@@ -135,6 +135,7 @@ class MetadataCache {
   struct Names {
     absl::flat_hash_map<std::string, InodeId> children;
     std::map<uint64_t, BarePage> bare_pages;  // The key is the last cookie.
+    DirectoryScan scan;
     size_t bytes = 0;
   };
   struct Node {
@@ -156,6 +157,7 @@ class MetadataCache {
     uint64_t to_read = 0;
     uint64_t version = 0;  // This version was seen, although no node holds it.
     uint64_t last_ticket = 0;
+    BootTime no_scan_until{};
   };
 
   Node* FindNode(InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);

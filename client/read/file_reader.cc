@@ -40,6 +40,16 @@ Result<std::vector<Payload>> FileReader::Read(ReadaheadPolicy& policy, uint64_t 
   return slices;
 }
 
+ReadaheadWindowPtr FileReader::PrefetchFirstWindow(Deadline deadline) {
+  ReadAhead(0, kWindowBytes, deadline);
+  return cache_.Find(0);
+}
+
+void FileReader::Adopt(const ReadaheadWindowPtr& window, const std::function<bool()>& is_current) {
+  const uint64_t ticket = cache_.Ticket();
+  if (is_current()) cache_.Add(ticket, window);
+}
+
 void FileReader::Release(ReadaheadPolicy& policy) {
   const ReadaheadPolicy::Plan plan = policy.OnRelease();
   cache_.Evict(plan.drop_begin, plan.drop_end);

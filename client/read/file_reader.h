@@ -2,6 +2,7 @@
 // a window that was read ahead, or the reply of a chunkserver.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "client/read/readahead.h"
@@ -31,6 +32,11 @@ class FileReader {
   // Reads up to the end of the file as this mount knows it. The slices share their bytes with the
   // caches. Bytes are copied only where buffered writes cover a part of a slice.
   Result<std::vector<Payload>> Read(ReadaheadPolicy& policy, uint64_t offset, uint64_t length);
+  // Requests the start of the file for another reader to adopt. Returns null if there is nothing
+  // to request, or if the mount's readahead is at its limit.
+  ReadaheadWindowPtr PrefetchFirstWindow(Deadline deadline);
+  // Takes such a window if `is_current` holds. An invalidation during that check voids it.
+  void Adopt(const ReadaheadWindowPtr& window, const std::function<bool()>& is_current);
   // Drops what was read ahead for a handle.
   void Release(ReadaheadPolicy& policy);
   // Drops what was read ahead of bytes that have changed. It takes only a leaf lock.

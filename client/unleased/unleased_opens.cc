@@ -45,7 +45,7 @@ struct UnleasedOpens::OpenInode {
   const KernelPagesPtr pages;
   std::atomic<uint64_t> version;  // The kernel's pages are not older than this.
   absl::Mutex mu;
-  std::shared_ptr<UnleasedFile> file ABSL_GUARDED_BY(mu);
+  std::shared_ptr<ImmutableFile> file ABSL_GUARDED_BY(mu);
   PeekedPtr newest ABSL_GUARDED_BY(mu);  // It has the contents.
 };
 
@@ -65,6 +65,7 @@ class UnleasedOpens::Handle final : public OpenFile {
   std::shared_ptr<OpenInode> shared;  // Open sets this and the next.
   SessionId held_under;               // It is 0 if the leader does not keep the file for it.
   ReadaheadPolicy readahead;
+  std::atomic<bool> was_read{false};
   std::atomic<bool> has_lease{false};
   std::once_flag pages_dropped;  // That is asked for once, after the thaw.
   absl::Mutex mu;                // It is held while the lease is asked for.
@@ -75,7 +76,8 @@ class UnleasedOpens::Handle final : public OpenFile {
 // ---- Opening and closing ----
 
 Result<PeekedPtr> UnleasedOpens::FindContents(const Identity& who, InodeId inode,
-                                              bool is_cache_suspect) {
+                                              bool is_cache_suspect,
+                                              std::optional<Deadline> deadline) {
   PeekedPtr found = parts_.tree.cache().Find(inode);
   const bool is_usable =
       !is_cache_suspect && found != nullptr && found->stamp.IsValid() && found->HasContents() &&
@@ -85,7 +87,9 @@ Result<PeekedPtr> UnleasedOpens::FindContents(const Identity& who, InodeId inode
     *request.mutable_caller() = ToCaller(who);
     request.set_inode(inode.value);
     request.set_wants_contents(true);
-    ASSIGN_OR_RETURN(found, parts_.tree.Fetch(std::move(request)).map(&PeekedTree::Answer::inode));
+    if (!deadline) deadline = Deadline::After(parts_.read.timeout);
+    ASSIGN_OR_RETURN(
+        found, parts_.tree.Fetch(std::move(request), *deadline).map(&PeekedTree::Answer::inode));
   }
   if (!found->HasContents()) return Fail(ErrorCode::kAccessDenied, "inode {}", inode);
   if (IsChunkSize(found->entry.file().layout().chunk_size())) return found;
@@ -158,7 +162,8 @@ void UnleasedOpens::NoteVersion(OpenInode& open, uint64_t version) {
   if (open.version.exchange(version) != version) parts_.kernel.OnPagesWithoutLease(open.pages);
 }
 
-Result<std::shared_ptr<UnleasedFile>> UnleasedOpens::FileOf(Handle& handle, bool is_cache_suspect) {
+Result<std::shared_ptr<ImmutableFile>> UnleasedOpens::FileOf(Handle& handle,
+                                                             bool is_cache_suspect) {
   if (handle.NeedsLease()) return Fail(HasThawed());
   // The kernel has dropped older pages before it has let the program read.
   handle.opened->has_current_pages = true;
@@ -175,12 +180,13 @@ Result<std::shared_ptr<UnleasedFile>> UnleasedOpens::FileOf(Handle& handle, bool
   const absl::MutexLock lock(&open.mu);
   if (open.file == nullptr || is_cache_suspect || open.file->version() != inode.version() ||
       open.file->session() != session) {
-    open.file = std::make_shared<UnleasedFile>(parts_.read, inode, session);
+    open.file =
+        std::make_shared<ImmutableFile>(parts_.read, inode.entry, session, inode.stamp.quiet_since);
   }
   return open.file;
 }
 
-Status UnleasedOpens::RefreshMap(const UnleasedFile& file, Deadline deadline) {
+Status UnleasedOpens::RefreshMap(const ImmutableFile& file, Deadline deadline) {
   const auto peek = [&](const v1::FetchMapRequest& wanted) -> Result<v1::ClusterMap> {
     v1::PeekRequest request;
     request.set_inode(file.id().value);
@@ -197,12 +203,16 @@ Result<std::vector<Payload>> UnleasedOpens::Read(const OpenFilePtr& file, uint64
   const Deadline deadline = Deadline::After(parts_.read.timeout);
   Backoff backoff;
   for (bool has_failed = false;; has_failed = true) {
-    ASSIGN_OR_RETURN(const std::shared_ptr<UnleasedFile> version, FileOf(handle, has_failed));
+    ASSIGN_OR_RETURN(const std::shared_ptr<ImmutableFile> version, FileOf(handle, has_failed));
     const bool lacks_map =
         version->HasChunks() && parts_.map.GetGroup(version->layout(), 0) == PgId();
     if (has_failed || lacks_map) {
       const Status mapped = RefreshMap(*version, Earlier(deadline, kLongestMapPeek));
       if (NeedsLease(mapped)) return Fail(mapped);
+    }
+    if (!handle.was_read.exchange(true)) {
+      parts_.readahead.OnFirstRead(handle.opener, handle, version->reader(),
+                                   [&](uint64_t number) { return number == version->version(); });
     }
     Result<std::vector<Payload>> bytes = version->reader().Read(handle.readahead, offset, length);
     if (handle.NeedsLease()) return Fail(HasThawed());
@@ -215,11 +225,24 @@ Result<std::vector<Payload>> UnleasedOpens::Read(const OpenFilePtr& file, uint64
   }
 }
 
+std::optional<PrefetchTarget> UnleasedOpens::FindPrefetchTarget(const Identity& who, InodeId inode,
+                                                                Deadline deadline) {
+  const PeekedPtr found =
+      FindContents(who, inode, /*is_cache_suspect=*/false, deadline).value_or(nullptr);
+  if (found == nullptr || !CheckAccess(found->entry.attributes(), ToCaller(who), kMayRead).ok()) {
+    return std::nullopt;
+  }
+  // A prefetch would ask the leader for a missing map, and there may be no leader.
+  if (parts_.map.GetGroup(found->entry.file().layout(), 0) == PgId()) return std::nullopt;
+  return PrefetchTarget{found->entry, found->reader, found->stamp.quiet_since,
+                        [stamp = found->stamp] { return stamp.IsValid(); }};
+}
+
 // Without an answer of the chunkservers, all of the file counts as data.
 Result<uint64_t> UnleasedOpens::Seek(const OpenFilePtr& file, uint64_t offset, int whence) {
   const HoleFinder holes(parts_.read.chunks, kLongestMapPeek);
   for (bool was_refused = false;; was_refused = true) {
-    ASSIGN_OR_RETURN(const std::shared_ptr<UnleasedFile> version,
+    ASSIGN_OR_RETURN(const std::shared_ptr<ImmutableFile> version,
                      FileOf(Handle::Of(file), was_refused));
     Result<uint64_t> found =
         whence == SEEK_DATA ? holes.NextData(*version, offset) : holes.NextHole(*version, offset);

@@ -11,8 +11,9 @@
 #include "absl/synchronization/mutex.h"
 #include "client/cache/kernel_invalidator.h"
 #include "client/open_file.h"
+#include "client/read/directory_readahead.h"
+#include "client/read/immutable_file.h"
 #include "client/unleased/peeked_tree.h"
-#include "client/unleased/unleased_file.h"
 
 namespace cairn::client {
 
@@ -27,6 +28,7 @@ class UnleasedOpens {
     PeekedTree& tree;
     ClusterMapCache& map;
     const ReadContext& read;
+    DirectoryReadahead& readahead;
     KernelInvalidator& kernel;
     // It opens the file in the ordinary way, and has the kernel drop the file's pages.
     std::function<Result<OpenFilePtr>(const Identity&, InodeId, int flags, Deadline)> open_leased;
@@ -39,6 +41,10 @@ class UnleasedOpens {
   Result<MountedFileSystem::Opened> Open(const Identity& who, InodeId inode, int flags);
   Result<std::vector<Payload>> Read(const OpenFilePtr& file, uint64_t offset, size_t length);
   Result<uint64_t> Seek(const OpenFilePtr& file, uint64_t offset, int whence);
+
+  // See DirectoryReadahead::FindTarget.
+  std::optional<PrefetchTarget> FindPrefetchTarget(const Identity& who, InodeId inode,
+                                                   Deadline deadline);
 
   // The rest takes any handle, and stands aside for an ordinary one.
 
@@ -64,9 +70,10 @@ class UnleasedOpens {
   struct OpenInode;
   using HandlePtr = std::shared_ptr<Handle>;
 
-  Result<PeekedPtr> FindContents(const Identity& who, InodeId inode, bool is_cache_suspect);
-  Result<std::shared_ptr<UnleasedFile>> FileOf(Handle& handle, bool is_cache_suspect);
-  Status RefreshMap(const UnleasedFile& file, Deadline deadline);
+  Result<PeekedPtr> FindContents(const Identity& who, InodeId inode, bool is_cache_suspect,
+                                 std::optional<Deadline> deadline = std::nullopt);
+  Result<std::shared_ptr<ImmutableFile>> FileOf(Handle& handle, bool is_cache_suspect);
+  Status RefreshMap(const ImmutableFile& file, Deadline deadline);
   Result<OpenFilePtr> Lease(Handle& handle, Duration timeout);
   void DropPagesIfThawed(Handle& handle);
   void NoteVersion(OpenInode& open, uint64_t version);

@@ -14,6 +14,7 @@ namespace cairn {
 namespace {
 
 constexpr int kMostLooks = 3;
+constexpr int64_t kRecentChangeSeconds = 10;
 
 struct FoundName {
   v1::Attributes parent;
@@ -69,6 +70,14 @@ void HandleLookup(const HandlerParts& parts,
                           [call](const auto& written) { call.Finish(written); });
 }
 
+// The next change of such an inode would have to recall a lease that may never be used.
+bool MayBeChangingElsewhere(const HandlerParts& parts, SessionId session, InodeId inode) {
+  if (!parts.leases.AnotherHolds(session, inode)) return false;
+  const Result<v1::InodeRecord> record = LoadInode(*parts.state.View(), inode);
+  const int64_t now = parts.sessions.clock().WallNow().seconds;
+  return !record || record->attributes().change_time().seconds() > now - kRecentChangeSeconds;
+}
+
 // Leases come before the view that answers, so the entries are read twice: first which they are,
 // and then how they are.
 Result<v1::ReadDirectoryResponse> ListLeased(const HandlerParts& parts, SessionId session,
@@ -88,7 +97,9 @@ Result<v1::ReadDirectoryResponse> ListLeased(const HandlerParts& parts, SessionI
     names.set_attributes(false);
     ASSIGN_OR_RETURN(const v1::ReadDirectoryResponse listed, list(names));
     for (const v1::DirectoryEntry& entry : listed.entries()) {
-      leases[entry.inode()].first = parts.leases.Grant(session, InodeId(entry.inode()));
+      const InodeId inode(entry.inode());
+      if (IsPrefetch(request) && MayBeChangingElsewhere(parts, session, inode)) continue;
+      leases[inode.value].first = parts.leases.Grant(session, inode);
     }
   }
   ASSIGN_OR_RETURN(v1::ReadDirectoryResponse response, list(request));
@@ -126,10 +137,15 @@ void HandleReadDirectory(
       CheckAccess(response->directory().attributes(), request.caller(), kMayExecute).ok();
   for (v1::DirectoryEntry& item : *response->mutable_entries()) {
     const InodeId inode(item.inode());
+    const bool has_writer = parts.leases.AnotherWrites(session, inode);
+    if (IsPrefetch(request) && (has_writer || item.entry().lease() == v1::LEASE_NONE)) {
+      item.clear_entry();  // A writer or a delegate may have newer attributes (rule L12).
+      continue;
+    }
     if (adds_tokens) {
       parts.tokens.AddReadToken(call.principal(), session, request.caller(), *item.mutable_entry());
     }
-    if (!parts.leases.AnotherWrites(session, inode)) continue;
+    if (!has_writer) continue;
     item.mutable_entry()->set_lease(v1::LEASE_NONE);
     const auto show = [&parts, inode, reply, &item](const v1::RecallAnswer& written) {
       parts.replies.ShowWritten(inode, written, *item.mutable_entry());

@@ -55,7 +55,7 @@ std::vector<InodeId> RequestPipeline::InodesNamedBy(const ReadView& view,
 std::vector<InodeId> RequestPipeline::InodesReadBy(const ReadView& view,
                                                    const v1::ReadDirectoryRequest& request) {
   std::vector<InodeId> inodes{InodeId(request.inode())};
-  if (!request.attributes()) return inodes;
+  if (!request.attributes() || IsPrefetch(request)) return inodes;
   v1::ReadDirectoryRequest names = request;
   names.set_attributes(false);
   const auto listing = ListDirectory(view, names, /*may_read=*/true);

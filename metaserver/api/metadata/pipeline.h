@@ -164,6 +164,12 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
           {parts.authorizer, {call, std::move(request), effect, *std::move(principal), *session}});
 }
 
+// A listing with tokens that no open directory asks for is a prefetch. It leaves out the attributes
+// of inodes that other mounts are changing, and does not disturb those mounts (decision 0066).
+inline bool IsPrefetch(const v1::ReadDirectoryRequest& request) {
+  return request.wants_tokens() && !request.by_open_handle();
+}
+
 // Each family of requests has a file of handlers.
 void RegisterAttributeHandlers(RequestPipeline& pipeline);
 void RegisterCloneHandlers(RequestPipeline& pipeline);

@@ -339,6 +339,14 @@ bool LeaseTable::AnotherWrites(SessionId session, InodeId inode) const {
                      });
 }
 
+bool LeaseTable::AnotherHolds(SessionId session, InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = objects_.find(inode);
+  return found != objects_.end() &&
+         std::ranges::any_of(found->second.holders,
+                             [&](const Holder& holder) { return holder.session != session; });
+}
+
 void LeaseTable::Lower(SessionId session, InodeId inode, v1::LeaseMode mode, Ready& ready) {
   const auto found = objects_.find(inode);
   if (found == objects_.end()) return;

@@ -97,6 +97,7 @@ class LeaseTable {
   using Told = std::function<void(const v1::RecallAnswer&)>;
   void AskWriter(SessionId session, InodeId inode, bool settle, Told told);
   bool AnotherWrites(SessionId session, InodeId inode) const;
+  bool AnotherHolds(SessionId session, InodeId inode) const;  // A lease of any mode counts.
 
   // The inode that a recall is about; 0: it is answered, or never was.
   InodeId AskedFor(uint64_t recall) const;

@@ -219,6 +219,20 @@ TEST_F(MetadataLeasesTest, RuleL1ANewLeaderWaitsForTheFencesOfTheLast) {
   EXPECT_EQ(LookupFor(b_, "x")->lease(), v1::LEASE_READ);
 }
 
+TEST_F(MetadataLeasesTest, APrefetchAsksNoWriterAndLeavesItsFileOut) {
+  Create("x", a_);
+  const auto listen = Listen(a_);
+  v1::ReadDirectoryRequest request;
+  request.set_inode(1);
+  request.set_attributes(true);
+  request.set_wants_tokens(true);
+  request.set_session(b_);
+  const auto list = Send(v1::METADATA_READ_DIRECTORY, request);
+  ASSERT_TRUE(list->answered());
+  EXPECT_FALSE(list->Answer<v1::ReadDirectoryResponse>()->entries(0).has_entry());
+  EXPECT_FALSE(listen->answered());
+}
+
 TEST_F(MetadataLeasesTest, AListingAsksAllWritersAtOnce) {
   Create("x", a_);
   Create("y", a_);

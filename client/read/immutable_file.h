@@ -1,25 +1,25 @@
-// One version of a file that is read without a lease. Another version, or another token, makes
-// another such object.
+// One version of a file that is read without being open at the leader. Another version, or another
+// token, makes another such object.
 #pragma once
 
 #include <optional>
 #include <vector>
 
 #include "client/read/file_reader.h"
-#include "client/unleased/peek_cache.h"
 
 namespace cairn::client {
 
 // Thread-safe.
-class UnleasedFile final : public ReadableFile {
+class ImmutableFile final : public ReadableFile {
  public:
-  // REQUIRES: the inode has its contents, and a valid chunk size.
-  UnleasedFile(const ReadContext& context, const PeekedInode& inode, SessionId session)
-      : ReadableFile(inode.id(), session),
-        quiet_since_(inode.stamp.quiet_since),
+  // REQUIRES: the entry has its contents, and a valid chunk size.
+  ImmutableFile(const ReadContext& context, const v1::EntryResponse& entry, SessionId session,
+                std::optional<BootTime> quiet_since)
+      : ReadableFile(InodeId(entry.attributes().inode()), session),
+        quiet_since_(quiet_since),
         reader_(context, *this) {
-    contents_.Update(inode.entry);
-    tokens().Learn(inode.entry.token(), /*open_flags=*/0, v1::Caller());
+    contents_.Update(entry);
+    tokens().Learn(entry.token(), /*open_flags=*/0, v1::Caller());
   }
 
   uint64_t version() const { return contents_.attributes().version(); }
@@ -49,7 +49,7 @@ class UnleasedFile final : public ReadableFile {
   KnownExtents ExtentsFrom(uint64_t offset) const override { return contents_.ExtentsFrom(offset); }
 
  private:
-  const BootTime quiet_since_;
+  const std::optional<BootTime> quiet_since_;
   FileContents contents_;  // It has no writes, so it never changes.
   absl::Mutex plan_mu_;    // Planning a read is not declared to be thread-safe all the same.
   FileReader reader_;
