@@ -127,6 +127,14 @@ class Mount final : public MountedFileSystem {
     constexpr Duration kMinLeaseLeft = timing::kMountLeaseEnded - timing::kMountLease;
     return cache_.FindName(parent, name) == child && cache_.IsRenewedFor(kMinLeaseLeft);
   }
+  std::optional<Entry> FindLeasedEntry(InodeId parent, std::string_view name,
+                                       InodeId child) override {
+    if (peeked_.Covers(parent) || unleased_opens_.IsOpen(child)) return std::nullopt;
+    if (!IsNameLeased(parent, name, child)) return std::nullopt;
+    const std::optional<Entry> entry = metadata_operations_.FindCacheable(child);
+    if (entry) NoteName(parent, name, entry->attributes);
+    return entry;
+  }
   Result<Entry> GetAttributes(InodeId inode) override;
   Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,
                                 const AttributeChanges& change) override {

@@ -240,7 +240,8 @@ class FileLocks;
 class KernelCache {
  public:
   virtual ~KernelCache() = default;
-  // Invalidates the attributes that the kernel requested before this call. It does not block.
+  // Invalidates the attributes that the kernel requested before this call. It waits only for a
+  // thread that is applying a listing with this inode, and for a second at most.
   virtual void ForgetAttributes(InodeId inode) = 0;
   // Returns the thread whose request the calling thread serves, or 0 if that is not known.
   virtual uint32_t Requester() { return 0; }
@@ -279,6 +280,12 @@ class MountedFileSystem {
   // before KernelCache::RevokeNames has been called for `parent`.
   virtual bool IsNameLeased(InodeId /*parent*/, std::string_view /*name*/, InodeId /*child*/) {
     return false;
+  }
+  // Returns what Lookup would, if leases cover both the name and `child`, and no program here has
+  // the file open. It asks no server and checks no permission.
+  virtual std::optional<Entry> FindLeasedEntry(InodeId /*parent*/, std::string_view /*name*/,
+                                               InodeId /*child*/) {
+    return std::nullopt;
   }
   virtual Result<Entry> GetAttributes(InodeId inode) = 0;
   virtual Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,

@@ -335,6 +335,15 @@ Result<Entry> MetadataOperations::GetAttributes(InodeId inode) {
   return ToCacheableEntry(std::move(response));
 }
 
+std::optional<Entry> MetadataOperations::FindCacheable(InodeId inode) const {
+  const FileStatePtr file = mount_.files.Find(inode);
+  if (file != nullptr && file->writer().HasHandles()) return std::nullopt;
+  std::optional<v1::EntryResponse> cached = mount_.cache.Find(inode);
+  if (!cached) return std::nullopt;
+  const Entry entry = ToCacheableEntry(*std::move(cached));
+  return entry.valid > Duration::zero() ? std::optional(entry) : std::nullopt;
+}
+
 Status MetadataOperations::CheckAccess(const Identity& who, InodeId inode, uint32_t mask) {
   if (const auto cached = mount_.cache.FindAttributes(inode)) {
     return cairn::CheckAccess(*cached, ToCaller(who), mask);

@@ -26,6 +26,8 @@ class MetadataOperations {
 
   Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name);
   Result<Entry> GetAttributes(InodeId inode);
+  // Returns cached attributes that the kernel may cache too, unless the file has handles.
+  std::optional<Entry> FindCacheable(InodeId inode) const;
   Result<Entry> SetAttributesOf(const Identity& who, InodeId inode, const AttributeChanges& change);
   Status CheckAccess(const Identity& who, InodeId inode, uint32_t mask);
   Result<Entry> MakeNode(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,

@@ -7,6 +7,7 @@
 #include "fuse_client/directory_stream.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
+#include "fuse_client/listing_grants.h"
 #include "fuse_client/process_table.h"
 
 namespace cairn::fuse {
@@ -56,36 +57,38 @@ void SyncDirectory(fuse_req_t request, fuse_ino_t inode, int, fuse_file_info*) {
 }
 
 // Appends one entry to the reply buffer; answers its size, over the room left when it does not fit.
-using Append = size_t (*)(fuse_req_t, char* to, size_t room, const DirectoryItem&);
-
 size_t AppendPlain(fuse_req_t request, char* to, size_t room, const DirectoryItem& item) {
   const struct stat shown = EntryParameters(item.attributes).attr;
   return fuse_add_direntry(request, to, room, item.name.c_str(), &shown,
                            static_cast<off_t>(item.cookie));
 }
 
-// Node 0: attributes are not told. The kernel would take them for what there is now, and cut a
-// file's pages at that size with all that was stored in them by mmap(2); but an entry may have been
-// fetched for an earlier answer.
-size_t AppendPlus(fuse_req_t request, char* to, size_t room, const DirectoryItem& item) {
-  fuse_entry_param parameters{};
-  parameters.attr = EntryParameters(item.attributes).attr;
+size_t AppendPlus(fuse_req_t request, char* to, size_t room, const DirectoryItem& item,
+                  ListingGrants& grants) {
+  const size_t needed = fuse_add_direntry_plus(request, nullptr, 0, item.name.c_str(), nullptr, 0);
+  if (needed > room) return needed;
+  const fuse_entry_param parameters = grants.Grant(item);
   return fuse_add_direntry_plus(request, to, room, item.name.c_str(), &parameters,
                                 static_cast<off_t>(item.cookie));
 }
 
 void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
-               fuse_file_info* file, bool attributes, Append append) {
+               fuse_file_info* file, bool attributes) {
   DeletionsOf(request).OnListed(KernelLink::CallingThread(), InodeOf(inode));
   std::vector<char> buffer(size);
   size_t used = 0;
   const StreamPtr stream = *StreamOf(file);  // a copy, as FileOf() (open_handle.h)
   Identity caller = CallerOf(request);
   caller.keeps_access_time = (stream->open_flags() & O_NOATIME) != 0;
+  ListingGrants grants(request, InodeOf(inode));
+  const auto append = [&](char* to, size_t room, const DirectoryItem& item) {
+    return attributes ? AppendPlus(request, to, room, item, grants)
+                      : AppendPlain(request, to, room, item);
+  };
   Status status =
       stream->ReadFrom(FileSystemOf(request), caller, static_cast<uint64_t>(offset),
                        attributes, [&](const DirectoryItem& item) {
-                         size_t needed = append(request, buffer.data() + used, size - used, item);
+                         size_t needed = append(buffer.data() + used, size - used, item);
                          if (needed > size - used) return false;
                          used += needed;
                          ScopesOf(request).OnListed(CallingActor(),
@@ -98,12 +101,12 @@ void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
 
 void ReadDirectory(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
                    fuse_file_info* file) {
-  FillReply(request, inode, size, offset, file, false, AppendPlain);
+  FillReply(request, inode, size, offset, file, false);
 }
 
 void ReadDirectoryPlus(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
                        fuse_file_info* file) {
-  FillReply(request, inode, size, offset, file, true, AppendPlus);
+  FillReply(request, inode, size, offset, file, true);
 }
 
 }  // namespace

@@ -13,7 +13,10 @@ class KernelCacheOf final : public KernelCache {
   KernelCacheOf(fuse_session* session, KernelLink& link) : session_(session), link_(link) {}
 
   // An inode that the kernel does not know has neither attributes nor pages.
-  void ForgetAttributes(InodeId inode) override { link_.ForgetAttributes(inode); }
+  void ForgetAttributes(InodeId inode) override {
+    link_.AwaitListedInode(inode);
+    link_.ForgetAttributes(inode);
+  }
   uint32_t Requester() override { return KernelLink::CallingThread(); }
   void ForgetAttributesUnlessReplied(InodeId directory) override {
     link_.ForgetAttributesUnlessReplied(directory);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <thread>
 #include <tuple>
 #include <utility>
 
@@ -140,15 +141,26 @@ void KernelLink::ForgetAttributes(InodeId inode) const {
   for (const NodeId alias : nodes_.AliasesOf(inode)) ForgetNodeAttributes(alias);
 }
 
-void KernelLink::ForgetNodeAttributes(NodeId node) const {
-  if (stopped_) return;
+void KernelLink::AwaitListedInode(InodeId inode) {
+  constexpr Duration kPollInterval = std::chrono::microseconds(100);
+  const Deadline deadline = Deadline::After(KernelNames::kMaxTakeTime);
+  while (const std::optional<InodeId> directory = names_.FindUntakenListing(inode)) {
+    if (ForgetNodeAttributes(inode.value) || deadline.Passed()) return;
+    std::this_thread::sleep_for(kPollInterval);
+    names_.ObserveThreads(*directory);  // The kernel may have evicted the inode again.
+  }
+}
+
+bool KernelLink::ForgetNodeAttributes(NodeId node) const {
+  if (stopped_) return true;
   const int saved_errno = errno;
   fuse_notify_inval_inode_out body{.ino = node, .off = -1, .len = 0};
   fuse_out_header header{
       .len = sizeof(header) + sizeof(body), .error = FUSE_NOTIFY_INVAL_INODE, .unique = 0};
   const std::array<iovec, 2> pieces{{{&header, sizeof(header)}, {&body, sizeof(body)}}};
-  std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
+  const bool is_known = ::writev(descriptor_, pieces.data(), pieces.size()) >= 0 || errno != ENOENT;
   errno = saved_errno;
+  return is_known;
 }
 
 Status KernelLink::Install(fuse_session* session, const std::string& device,

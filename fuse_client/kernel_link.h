@@ -82,7 +82,11 @@ class KernelLink {
 
   // Invalidates the attributes of all nodes of the inode.
   void ForgetAttributes(InodeId inode) const;
-  void ForgetNodeAttributes(NodeId node) const;
+  // Returns false if the kernel does not have the node.
+  bool ForgetNodeAttributes(NodeId node) const;
+  // The kernel ignores the invalidation of an inode that a listing has yet to create. This waits
+  // until it has that inode, for KernelNames::kMaxTakeTime at most (rule L3).
+  void AwaitListedInode(InodeId inode);
   // Implements that method of KernelCache. REQUIRES: this thread is going to reply to its request.
   void ForgetAttributesUnlessReplied(InodeId directory) const;
 

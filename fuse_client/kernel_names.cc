@@ -129,6 +129,37 @@ std::optional<KernelNames::Ticket> KernelNames::BeginGrant(uint32_t thread, Name
   return Ticket{Add({std::move(name), found.inode, found.is_directory, timeout, thread}), timeout};
 }
 
+std::optional<KernelNames::Ticket> KernelNames::BeginListedGrant(uint32_t thread, Name name,
+                                                                 InodeId child, BootTime began) {
+  if (!enabled_ || thread == 0) return std::nullopt;
+  const absl::MutexLock lock(&mu_);
+  Sweep(clock_.Now());
+  // These names may never be used, so half of the table is left to lookups.
+  if (grants_.size() >= kMaxGrants / 2 || FirstAt(revoked_, name.directory.value))
+    return std::nullopt;
+  const Duration timeout = timeouts_.Choose(
+      name.directory, {.inode = child, .lease_left = NameTimeouts::kLong, .lookup_began = began});
+  // A second grant would make the kernel drop the file's cached ACL.
+  if (timeout == Duration::zero() || !FindLocked(name).empty()) return std::nullopt;
+  return Ticket{Add({.name = std::move(name),
+                     .child = child,
+                     .timeout = timeout,
+                     .thread = thread,
+                     .is_listed = true}),
+                timeout};
+}
+
+std::optional<InodeId> KernelNames::FindUntakenListing(InodeId child) {
+  const absl::MutexLock lock(&mu_);
+  Sweep(clock_.Now());
+  for (auto at = by_lease_.lower_bound({child.value, 0}); at != by_lease_.end(); ++at) {
+    const Grant& grant = grants_.at(at->second);
+    if (at->first != child.value || grant.child != child) break;  // No directory is listed.
+    if (grant.is_listed && grant.thread != 0) return grant.name.directory;
+  }
+  return std::nullopt;
+}
+
 void KernelNames::EndGrant(uint32_t thread, uint64_t number, bool granted) {
   const absl::MutexLock lock(&mu_);
   if (!granted) Erase(number);
@@ -262,8 +293,9 @@ void KernelNames::ObserveThreads(InodeId directory) {
     const absl::MutexLock lock(&mu_);
     for (const auto& [thread, reply] : untaken_) {
       for (const uint64_t number : reply.grants) {
-        if (reply.assumed_taken && revoked_.contains({directory.value, number}))
-          waiting.emplace_back(thread, reply.grants.front());
+        if (!reply.assumed_taken || !revoked_.contains({directory.value, number})) continue;
+        waiting.emplace_back(thread, reply.grants.front());
+        break;
       }
     }
   }

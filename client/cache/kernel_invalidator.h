@@ -89,7 +89,7 @@ class KernelInvalidator {
   void SetKernel(KernelCache* kernel);
   void Stop() { pool_.Stop(); }
 
-  // Attributes and names (decision 0020). None of these calls blocks.
+  // Attributes and names (decision 0020). These block only as ForgetAttributes does.
 
   // Returns whether the kernel may cache such attributes at all.
   static bool IsCacheable(const v1::Attributes& attributes);

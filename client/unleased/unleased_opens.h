@@ -55,6 +55,7 @@ class UnleasedOpens {
   // Returns the ordinary handle that the caller must release, or null.
   OpenFilePtr Release(const OpenFilePtr& file);
 
+  bool IsOpen(InodeId inode) { return !HandlesOf(inode).empty(); }
   // The kernel asks for attributes before it uses its pages. In a mount that lags, this then drops
   // those of another version.
   void BeforeShowing(InodeId inode);

@@ -54,6 +54,7 @@ cairn_cluster_test(cycles full ALONE)
 cairn_cluster_test(delegation_quick ci 2 SCRIPT delegation CASES
   an_untar_is_whole_although_the_leader_dies)
 cairn_cluster_test(delegation full 2)
+cairn_cluster_test(cold_reads ci 2 SCALES)
 cairn_cluster_test(fast_names_quick ci ALONE SCRIPT fast_names CASES
   confined_mounts_queue_their_changes
   a_listing_elsewhere_costs_few_entries)

@@ -65,6 +65,22 @@ class KernelNamesTest : public ::testing::Test {
   KernelNames names_{clock_, kTestTick, [this](uint32_t) { return activity_; }};
 };
 
+TEST_F(KernelNamesTest, RuleL3AListingsGrantsArePendingUntilItIsTaken) {
+  const auto list = [&](const char* name, InodeId child) {
+    return names_.BeginListedGrant(kThread, {kHome, kHome.value, name}, child, clock_.Now());
+  };
+  const uint64_t first = list("a", InodeId(8)).value().number;
+  ASSERT_TRUE(list("b", kChild).has_value());
+  names_.Drop({first});
+  names_.EndGrant(kThread, first, true);
+  EXPECT_EQ(names_.FindUntakenListing(kChild), kHome);
+  EXPECT_EQ(names_.FindUntakenListing(kHome), std::nullopt);
+  names_.OnRequest(kThread);
+  EXPECT_EQ(names_.FindUntakenListing(kChild), std::nullopt);
+  EXPECT_FALSE(list("b", kChild).has_value());
+  ExpectNamesLast(kHome, kNameLife);
+}
+
 TEST_F(KernelNamesTest, RuleL3ANameLastsFromTheNextRequestOfItsThread) {
   Grant(kHome);
   EXPECT_TRUE(Poll(kElsewhere));

@@ -28,6 +28,7 @@ def suite(seed):
     return [["python3", *line.split()] for line in (
         "tests/coherence/late_pages_test.py",
         "tests/cluster/caching/cached_names_test.py",
+        "tests/cluster/caching/cold_reads_test.py",
         "tests/cluster/caching/moved_directories_test.py",
         "tests/cluster/caching/replaced_paths_test.py",
         f"{SMALL} tests/coherence/coherence_test.py --seed {seed} --seconds 90",
