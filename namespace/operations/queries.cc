@@ -104,7 +104,8 @@ v1::EntryResponse EntryOf(v1::InodeRecord inode) {
 
 v1::EntryResponse WithoutContents(v1::EntryResponse entry) {
   if (entry.file().inline_data().empty()) return entry;
-  entry.mutable_file()->clear_inline_data();
+  // Clearing the field would keep its buffer, and a listing holds a thousand entries.
+  std::string().swap(*entry.mutable_file()->mutable_inline_data());
   entry.mutable_file()->clear_layout();
   return entry;
 }
