@@ -256,7 +256,10 @@ std::vector<InodeId> KernelNames::RevokeIf(const Numbers& numbers,
 std::vector<InodeId> KernelNames::Revoke(InodeId inode) {
   const absl::MutexLock lock(&mu_);
   Sweep(clock_.Now());
-  timeouts_.OnChange(inode, clock_.Now());
+  // A new mount drops all leases when it first hears from the leader. That predicts no further
+  // changes, so it affects only the lookups that have begun.
+  const bool is_starting = inode == InodeId() && last_number_ == 0;
+  timeouts_.OnChange(inode, clock_.Now(), is_starting ? Duration(1) : NameTimeouts::kQuietTime);
   return RevokeIf(inode == InodeId() ? ListAll() : NumbersAt(by_lease_, inode.value),
                   [](const Grant&) { return true; });
 }

@@ -22,9 +22,9 @@ Duration NameTimeouts::Choose(InodeId directory, const Found& found) const {
   return found.is_directory && !is_paused ? kShort : Duration::zero();
 }
 
-void NameTimeouts::OnChange(InodeId inode, BootTime now) {
+void NameTimeouts::OnChange(InodeId inode, BootTime now, Duration quiet_time) {
   BootTime& from = slots_[IndexOf(inode)].long_from;
-  from = std::max(from, now + kQuietTime);
+  from = std::max(from, now + quiet_time);
 }
 
 void NameTimeouts::PauseShort(InodeId directory, BootTime now) {

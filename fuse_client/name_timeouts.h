@@ -34,7 +34,7 @@ class NameTimeouts {
   Duration Choose(InodeId directory, const Found& found) const;
 
   // The inode's lease has ended, or this mount is changing the directory.
-  void OnChange(InodeId inode, BootTime now);
+  void OnChange(InodeId inode, BootTime now, Duration quiet_time = kQuietTime);
   void PauseShort(InodeId directory, BootTime now);
   // A request had to wait for a long timeout. Pauses those in the directory, and after a second
   // stall within a minute, everywhere.

@@ -6,12 +6,11 @@ import os
 import threading
 
 from accounting.quota_test import refused
-from caching.cached_names_test import SMALL, USER, as_user, cache
+from caching.cached_names_test import REQUESTS, SMALL, USER, as_user, cache
 from harness import binaries, cluster, main, run, scaled, wait_until
 from http_pages import free_port, metrics, origins, total
 
 FILE_BYTES = 16384
-REQUESTS = "cairn_mount_request_duration_seconds_count"
 
 
 def make_files(directory, count, size):
