@@ -96,6 +96,8 @@ TEST_F(ListingTest, LeavesAloneWhatProgramsStoreInPagesOfFilesThatGrewMeanwhile)
     struct stat attributes{};
     EXPECT_EQ(stat(last.c_str(), &attributes), 0);  // else to look would be SIGBUS, not a failure
     EXPECT_EQ(std::memcmp(pages, "data", 4), 0);
+    // munmap would write the page with the address space locked, which the server shares.
+    EXPECT_EQ(msync(pages, kPage, MS_SYNC), 0);
     munmap(pages, kPage);
     close(file);
     close(directory);
