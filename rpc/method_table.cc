@@ -27,6 +27,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::METADATA_OPEN:             return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_CLOSE:            return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_COMMIT_WRITE:     return {kMounts | kLocalUsers, kLeader};
+    case v1::METADATA_COMMIT_WRITES:    return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_READ_DIRECTORY:   return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_READ_SYMLINK:     return {kMounts | kLocalUsers, kLeader};
     case v1::METADATA_STATFS:           return {kMounts | kLocalUsers, kLeader};
@@ -83,6 +84,7 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::CHUNK_LIST_STORED:         return {kMetaservers, kAnyServer};
     case v1::CHUNK_SET_ASIDE:           return {kMetaservers, kAnyServer};
     case v1::CHUNK_FOLD:                return {kMetaservers, kAnyServer};
+    case v1::CHUNK_FETCH_APPEND:        return {kMetaservers, kAnyServer};
     case v1::CHUNK_PROMPT:              return {kMetaservers, kAnyServer};
     case v1::CHUNK_REPLICATE:           return {kChunkservers, kAnyServer};
     case v1::CHUNK_SYNC_REPLICA:        return {kChunkservers, kAnyServer};
