@@ -16,7 +16,7 @@ cairn_library(cairn_chunkreplication
           speed/device_speed.cc speed/link_speed.cc speed/speed_tester.cc speed/timed_peers.cc
           local/local_door.cc local/local_grants.cc
           local/local_page.cc
-          replication/core/backfill.cc replication/core/block_sources.cc replication/core/chunk_copy.cc
+          replication/core/append_record.cc replication/core/backfill.cc replication/core/block_sources.cc replication/core/chunk_copy.cc
           replication/core/chunk_difference.cc replication/core/disputes.cc replication/core/group_row.cc
           replication/core/group_state.cc replication/core/job_schedule.cc replication/core/member_failures.cc
           replication/core/trimmed_write.cc replication/core/wire.cc replication/core/witnesses.cc

@@ -27,6 +27,9 @@ constexpr auto kCheckBody = [](const auto& request, const Payload&) {
 constexpr auto kCheckBoth = [](const auto& request, const Payload& payload) {
   return CheckRequest(request, payload);
 };
+constexpr auto kCheckAddress = [](const auto& request, const Payload&) {
+  return CheckRequest(request.chunk());
+};
 constexpr auto kNothingToCheck = [](const auto&, const Payload&) { return OkStatus(); };
 
 // A request together with what keeps its session's fence and its era from passing meanwhile: all go
@@ -153,11 +156,7 @@ void RegisterForClients(Dispatcher& dispatcher, Replication& replication, Access
         replication.writes().Write(call, access);
       });
   HandleAdmitted<v1::MapChunkRequest, v1::MapChunkResponse>(
-      dispatcher, v1::CHUNK_MAP,
-      [](const v1::MapChunkRequest& request, const Payload&) {
-        return CheckRequest(request.chunk());
-      },
-      keeper,
+      dispatcher, v1::CHUNK_MAP, kCheckAddress, keeper,
       [&replication](const MapCall& call, const LayerAccess& access) {
         replication.block_maps().Map(call, access);
       });
@@ -224,6 +223,9 @@ void RegisterForServers(Dispatcher& dispatcher, Replication& replication) {
   HandleTrusted<v1::DivergenceRequest, v1::DivergenceResponse>(
       dispatcher, v1::CHUNK_DIVERGENCE, kCheckBody,
       [&replication](const DivergenceCall& call) { replication.divergence().Handle(call); });
+  HandleTrusted<v1::MapChunkRequest, v1::MapChunkResponse>(
+      dispatcher, v1::CHUNK_FETCH_APPEND, kCheckAddress,
+      [&replication](const MapCall& call) { replication.block_maps().FetchAppend(call); });
 }
 
 void RegisterForLayers(Dispatcher& dispatcher, Replication& replication) {

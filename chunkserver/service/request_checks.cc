@@ -134,7 +134,15 @@ Status CheckRequest(const v1::ReadChunkRequest& request) {
 }
 
 Status CheckRequest(const v1::WriteChunkRequest& request, const Payload& payload) {
-  return CheckWriteRequest(request, payload, kMaxTransferBytes);
+  RETURN_IF_ERROR(CheckWriteRequest(request, payload, kMaxTransferBytes));
+  if (!request.has_append()) return OkStatus();
+  const v1::ChunkAddress& chunk = request.chunk();
+  const v1::AppendRecord& append = request.append();
+  const uint64_t begin = uint64_t{chunk.index()} * chunk.chunk_size() + request.offset();
+  const bool matches = !payload.empty() && append.size() == begin + payload.size() &&
+                       append.session() == chunk.session() &&
+                       append.generation() == chunk.generation();
+  return matches ? OkStatus() : Invalid("the append record does not match its write");
 }
 
 Status CheckRequest(const v1::ReplicateRequest& request, const Payload& payload) {

@@ -11,6 +11,7 @@ namespace {
 
 constexpr size_t kIdBytes = 12;
 constexpr uint8_t kSealedFlag = 1;
+constexpr uint8_t kAppendFlag = 2;
 constexpr uint8_t kUnderWayFlag = 1, kOrderedFlag = 2;
 
 template <typename Integer>
@@ -223,7 +224,7 @@ Result<uint32_t> RowOfCrcKey(std::string_view key) {
 
 std::string EncodeChunkRow(std::string_view key, const ChunkRow& row) {
   std::string out(1, kChunkStoreFormat);
-  out.push_back(static_cast<char>(row.sealed ? kSealedFlag : 0));
+  out.push_back(static_cast<char>((row.sealed ? kSealedFlag : 0) | (row.append ? kAppendFlag : 0)));
   PutLittle(out, row.group.value);
   PutLittle(out, row.chunk_size);
   PutLittle(out, row.version.epoch.value);
@@ -233,20 +234,30 @@ std::string EncodeChunkRow(std::string_view key, const ChunkRow& row) {
   PutLittle(out, row.last_sequence);
   PutLittle(out, row.sealed ? row.digest : 0u);
   PutLittle(out, row.present_blocks);
+  if (row.append) {
+    PutLittle(out, row.append->session.value);
+    PutLittle(out, row.append->generation);
+    PutLittle(out, row.append->size_bytes);
+    PutLittle(out, static_cast<uint64_t>(row.append->modify_time.seconds));
+    PutLittle(out, row.append->modify_time.nanoseconds);
+  }
   Close(key, out);
   return out;
 }
 
 Result<ChunkRow> DecodeChunkRow(std::string_view key, std::string_view value) {
   constexpr size_t kBody = 1 + 4 + 4 + 5 * 8 + 4 + 4;
+  constexpr size_t kAppendBytes = 4 * 8 + 4;
   ASSIGN_OR_RETURN(std::string_view body, OpenRow(key, value, kBody));
-  if (body.size() != kBody) return Fail(ErrorCode::kCorruption, "chunk row has an invalid length");
   Taker in(body);
   ChunkRow row;
   const auto flags = in.Take<uint8_t>();
-  if (flags > kSealedFlag)
+  if (flags > (kSealedFlag | kAppendFlag))
     return Fail(ErrorCode::kNotSupported, "chunk row has unsupported flags {}", flags);
-  row.sealed = flags == kSealedFlag;
+  const bool has_append = (flags & kAppendFlag) != 0;
+  if (body.size() != kBody + (has_append ? kAppendBytes : 0))
+    return Fail(ErrorCode::kCorruption, "chunk row has an invalid length");
+  row.sealed = (flags & kSealedFlag) != 0;
   row.group = PgId(in.Take<uint32_t>());
   row.chunk_size = in.Take<uint32_t>();
   row.version.epoch = Epoch(in.Take<uint64_t>());
@@ -256,6 +267,14 @@ Result<ChunkRow> DecodeChunkRow(std::string_view key, std::string_view value) {
   row.last_sequence = in.Take<uint64_t>();
   row.digest = in.Take<uint32_t>();
   row.present_blocks = in.Take<uint32_t>();
+  if (has_append) {
+    StoredAppend& append = row.append.emplace();
+    append.session = SessionId(in.Take<uint64_t>());
+    append.generation = in.Take<uint64_t>();
+    append.size_bytes = in.Take<uint64_t>();
+    append.modify_time.seconds = static_cast<int64_t>(in.Take<uint64_t>());
+    append.modify_time.nanoseconds = in.Take<uint32_t>();
+  }
   if (!std::has_single_bit(row.chunk_size) || row.chunk_size < kMinChunkSize ||
       row.chunk_size > kMaxChunkSize) {
     return Fail(ErrorCode::kCorruption, "chunk row has invalid chunk size {}", row.chunk_size);

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/clock.h"
 #include "common/ids.h"
 #include "common/status.h"
 
@@ -23,6 +24,16 @@ inline constexpr uint32_t kBlocksPerRow = 64;
 inline constexpr uint32_t kMaxBlocksPerChunk = kMaxChunkSize / kBlockSize;
 inline constexpr uint32_t kMaxRowsPerChunk = kMaxBlocksPerChunk / kBlocksPerRow;
 
+// As v1::AppendRecord: the size and time of the file after a synced append (rule L5).
+struct StoredAppend {
+  SessionId session;
+  uint64_t generation = 0;
+  uint64_t size_bytes = 0;
+  WallTime modify_time;
+
+  friend bool operator==(const StoredAppend&, const StoredAppend&) = default;
+};
+
 // One per chunk.
 struct ChunkRow {
   PgId group;
@@ -34,6 +45,7 @@ struct ChunkRow {
   bool sealed = false;
   uint32_t digest = 0;  // only while sealed
   uint32_t present_blocks = 0;
+  std::optional<StoredAppend> append{};
 };
 
 // The sum rows of a group add up, modulo 2^64, to these sums over its sealed chunks.

@@ -150,7 +150,8 @@ Result<std::optional<ChunkInfo>> InfoOf(const IndexView& view, ChunkId id) {
                  .last_sequence = row->last_sequence,
                  .sealed = row->sealed,
                  .chunk_size = row->chunk_size,
-                 .present_blocks = row->present_blocks};
+                 .present_blocks = row->present_blocks,
+                 .append = row->append};
   if (!row->sealed) {
     ASSIGN_OR_RETURN(info.digest, view.Digest(id));
   }

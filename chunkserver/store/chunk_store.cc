@@ -119,11 +119,18 @@ class LocalChunkStore final : public ChunkStore {
     RETURN_IF_ERROR(parts_.health.Check());
     return Noted(InfoOf(parts_.index->View(), id));
   }
-  Result<uint32_t> PresentBlocks(ChunkId id) override {
+  Result<std::optional<ChunkRow>> LoadRow(ChunkId id) {
     RETURN_IF_ERROR(parts_.health.Check());
     std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
     absl::ReaderMutexLock lock(&chunk->mu);
-    ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, Noted(chunk->Row()));
+    return Noted(chunk->Row());
+  }
+  Result<std::optional<StoredAppend>> LastAppend(ChunkId id) override {
+    ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, LoadRow(id));
+    return row ? row->append : std::nullopt;
+  }
+  Result<uint32_t> PresentBlocks(ChunkId id) override {
+    ASSIGN_OR_RETURN(const std::optional<ChunkRow> row, LoadRow(id));
     return row ? row->present_blocks : 0;
   }
   Result<std::vector<ChunkInfo>> List(PgId group, std::optional<ChunkId> after,

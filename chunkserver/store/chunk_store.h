@@ -65,6 +65,7 @@ struct ChunkWrite {
   // index needs, would go (rule C7).
   bool ordered = false;
   std::string_view below{};  // as in WriteChunkRequest
+  std::optional<StoredAppend> append{};  // Replaces the chunk's record, even if empty.
 
   uint64_t length() const { return fill == FillKind::kNone ? data.size() : fill_bytes; }
   // Returns whether a lower layer shows the block. REQUIRES: the write touches it.
@@ -97,6 +98,7 @@ struct ChunkInfo {
   // Some present blocks are holes over a lower layer. An install of such a chunk stores blocks of
   // zeros without space. Of the store's answers, only Blocks() sets it.
   bool is_sparse = false;
+  std::optional<StoredAppend> append{};
 };
 
 // Returns what the chunk adds to the content sum of its group. Copies for which that is equal have
@@ -268,6 +270,11 @@ class ChunkStore {
   virtual Status CopyAside(ChunkId /*id*/) { return OkStatus(); }
 
   virtual Result<std::optional<ChunkInfo>> Info(ChunkId id) = 0;
+  // Returns the chunk's append record, if any. Cheap for a chunk in use.
+  virtual Result<std::optional<StoredAppend>> LastAppend(ChunkId id) {
+    ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, Info(id));
+    return info ? info->append : std::nullopt;
+  }
   // How many blocks the chunk holds; 0 if it is absent. Cheap for one in use.
   virtual Result<uint32_t> PresentBlocks(ChunkId id) {
     ASSIGN_OR_RETURN(const std::optional<ChunkInfo> info, Info(id));

@@ -69,6 +69,7 @@ ChunkRow RowOfInstall(const BlockInstall& install) {
   row.stamp = install.info.generation;
   row.last_session = install.info.last_session;
   row.last_sequence = install.info.last_sequence;
+  row.append = install.info.append;
   return row;
 }
 
@@ -145,6 +146,7 @@ ChunkRow RowAfter(const ChunkWrite& write) {
   row.stamp = write.file.generation;
   row.last_session = write.session;
   row.last_sequence = write.sequence;
+  row.append = write.append;
   return row;
 }
 

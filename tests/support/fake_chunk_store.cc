@@ -156,6 +156,7 @@ Status FakeChunkStore::Write(const ChunkWrite& write) {
   changed.info.version = write.version;
   changed.info.sealed = false;
   changed.info.last_session = write.session;
+  changed.info.append = write.append;
   changed.info.last_sequence = write.sequence;
   UpdateDigest(changed);
   chunks_[write.id] = std::move(changed);

@@ -29,6 +29,8 @@ enum class ReplicationBug {
   kLateRelayApplied,       // C9: a relayed write that comes after its resend is applied again
   kOthersTakenForEqual,    // C6: a member that returns is compared only by the recent changes
   kCrcIsIdentity,          // C15: a backfill skips blocks with equal CRCs
+  kWriteDropsAppend,       // L5: a later write replaces the record of a synced append
+  kCopyDropsAppend,        // L5: a copy of a chunk lacks that record
   kOldEraServed,           // S3: a token is served although a later era is known
   kEraNotFlushed,          // S4: an era counts as synced without a flush
   kDamageFallsThrough,     // S5: a bad block is read from the layer below

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "chunkserver/replication/core/append_record.h"
+#include "chunkserver/replication/core/seeded_bug.h"
 #include "common/crc32c.h"
 
 namespace cairn {
@@ -54,6 +56,7 @@ ChunkWrite StoreWriteOf(const v1::WriteChunkRequest& request, const Payload& pay
   write.session = SessionId(request.chunk().session());
   write.sequence = request.sequence();
   write.below = request.below();
+  if (request.has_append()) write.append = StoredAppendOf(request.append());
   return write;
 }
 
@@ -70,6 +73,7 @@ v1::ChunkSummary SummaryOf(const ChunkInfo& info) {
   summary.set_chunk_size(info.chunk_size);
   summary.set_present_blocks(info.present_blocks);
   summary.set_is_sparse(info.is_sparse);
+  if (info.append) *summary.mutable_append() = AppendRecordOf(*info.append);
   return summary;
 }
 
@@ -83,6 +87,8 @@ ChunkInfo InfoOf(const v1::ChunkSummary& summary) {
   info.last_sequence = summary.last_sequence();
   info.chunk_size = summary.chunk_size();
   info.is_sparse = summary.is_sparse();
+  if (summary.has_append() && !ReplicationBugIs(ReplicationBug::kCopyDropsAppend))
+    info.append = StoredAppendOf(summary.append());
   return info;
 }
 

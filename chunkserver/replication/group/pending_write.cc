@@ -149,6 +149,7 @@ void PendingWrite::AnswerIfDue() {
   answer.set_service_us(static_cast<uint64_t>(service / std::chrono::microseconds(1)));
   answer.set_index_synced(synced_here_ && synced_elsewhere_);
   answer.set_synced(answer.index_synced() && ordered_.sync == v1::ReplicateRequest::SYNC_CHUNK);
+  if (ordered_.request.has_append()) *answer.mutable_append() = ordered_.request.append();
   const std::vector<WriteCall> calls = std::exchange(calls_, {});
   lock.Release();
   for (const WriteCall& call : calls) call.Reply(answer);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "chunkserver/replication/core/append_record.h"
 #include "chunkserver/replication/core/wire.h"
 #include "chunkserver/replication/read/absence_check.h"
 #include "chunkserver/replication/read/layer_view.h"
@@ -102,28 +103,74 @@ Result<Assignment> BlockMapPath::CheckPrimary(const MapCall& call) const {
   return Fail(ErrorCode::kBusy, "placement group {} has just started a new epoch", group);
 }
 
-void BlockMapPath::Map(const MapCall& call, const LayerAccess& access) {
-  parts_.disk.throttle().NoteClient();
+void BlockMapPath::WhenServing(const MapCall& call, std::function<void()> then) {
   const PgId id(call.request().chunk().group());
   PlacementGroup* group = parts_.groups.Find(id);
   if (group == nullptr) return call.Fail(NotPrimaryAnyMore(id));
-  group->WhenServing(call.deadline(), [this, call, access](const Status& serving) {
-    serving.ok() ? MapWhenClear(call, access, /*has_asked_members=*/false) : call.Fail(serving);
+  group->WhenServing(call.deadline(), [call, then = std::move(then)](const Status& serving) {
+    serving.ok() ? then() : call.Fail(serving);
   });
 }
 
-void BlockMapPath::MapWhenClear(const MapCall& call, const LayerAccess& access,
-                                bool has_asked_members) {
+void BlockMapPath::WhenClear(const MapCall& call,
+                             const std::function<void(const ChunkGate&)>& then) {
   const ChunkGatePtr gate = parts_.disk.GateOf(IdOf(call.request().chunk()));
-  const auto map = [=, this] { MapNow(call, access, *gate, has_asked_members); };
+  const auto run = [gate, then] { then(*gate); };
   const bool waits =
-      gate->WhenClear(kWholeChunk, call.deadline(), [this, call, map](const Status& clear) {
+      gate->WhenClear(kWholeChunk, call.deadline(), [this, call, run](const Status& clear) {
         if (!clear.ok()) return call.Fail(clear);
-        parts_.disk.queue().Submit(DiskWork::kRead, map);
+        parts_.disk.queue().Submit(DiskWork::kRead, run);
       });
   if (waits) {
     parts_.workers.urgent.RunAfter(call.deadline().Left(), [gate] { gate->ExpireWaiters(); });
   }
+}
+
+void BlockMapPath::FetchAppend(const MapCall& call) {
+  WhenServing(call, [this, call] { FetchAppendWhenClear(call, /*has_asked_members=*/false); });
+}
+
+void BlockMapPath::FetchAppendWhenClear(const MapCall& call, bool has_asked_members) {
+  WhenClear(call,
+            [=, this](const ChunkGate& gate) { FetchAppendNow(call, gate, has_asked_members); });
+}
+
+void BlockMapPath::FetchAppendNow(const MapCall& call, const ChunkGate& gate,
+                                  bool has_asked_members) {
+  const ChunkId id = IdOf(call.request().chunk());
+  const Result<std::optional<ChunkInfo>> info = parts_.disk.store().Info(id);
+  if (!gate.IsClear(kWholeChunk)) return FetchAppendWhenClear(call, has_asked_members);
+  const Result<Assignment> assignment = CheckPrimary(call);
+  if (!assignment.has_value()) return call.Fail(assignment.error());
+  if (!info.has_value()) {
+    parts_.disk.StopIfFailed(info.error());
+    return call.Fail({ErrorCode::kUnavailable, info.error().message()});
+  }
+  if (parts_.disk.AwaitsOtherMember(*assignment->row, id))
+    return call.Fail({ErrorCode::kUnavailable, "the chunk is waiting for another replica"});
+  const std::optional<ChunkInfo>& chunk = *info;
+  if (!chunk && !has_asked_members) {  // This disk may have lost it (rule C10).
+    return parts_.workers.urgent.Submit([this, call, id, row = assignment->row] {
+      const Status fetched = repair_.RepairMissing(
+          row->id, row->epoch, id, call.request().chunk().generation(), /*may_be_new=*/true);
+      fetched.ok() ? FetchAppendWhenClear(call, /*has_asked_members=*/true) : call.Fail(fetched);
+    });
+  }
+  v1::MapChunkResponse response;
+  response.set_absent(!chunk);
+  if (chunk && chunk->append) *response.mutable_append() = AppendRecordOf(*chunk->append);
+  call.Reply(response);
+}
+
+void BlockMapPath::Map(const MapCall& call, const LayerAccess& access) {
+  parts_.disk.throttle().NoteClient();
+  WhenServing(call, [=, this] { MapWhenClear(call, access, /*has_asked_members=*/false); });
+}
+
+void BlockMapPath::MapWhenClear(const MapCall& call, const LayerAccess& access,
+                                bool has_asked_members) {
+  WhenClear(call,
+            [=, this](const ChunkGate& gate) { MapNow(call, access, gate, has_asked_members); });
 }
 
 void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate,

@@ -1,5 +1,5 @@
-// Tells clients that look for holes which blocks of a chunk hold anything but zeros. The primary
-// answers under the rules for a read of the whole chunk (rule C8).
+// Tells clients that look for holes which blocks of a chunk hold anything but zeros, and the leader
+// its append record. The primary answers under the rules for a read of the whole chunk (rule C8).
 #pragma once
 
 #include "chunkserver/replication/integrity/block_repair.h"
@@ -19,8 +19,14 @@ class BlockMapPath {
   // REQUIRES: the request has passed the checks of service/request_checks.h, and names the highest
   // layer.
   void Map(const MapCall& call, const LayerAccess& access = {});
+  void FetchAppend(const MapCall& call);
 
  private:
+  void WhenServing(const MapCall& call, std::function<void()> then);
+  // Runs `then` on the disk's queue once no write to the chunk is in flight.
+  void WhenClear(const MapCall& call, const std::function<void(const ChunkGate&)>& then);
+  void FetchAppendWhenClear(const MapCall& call, bool has_asked_members);
+  void FetchAppendNow(const MapCall& call, const ChunkGate& gate, bool has_asked_members);
   void MapWhenClear(const MapCall& call, const LayerAccess& access, bool has_asked_members);
   void MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate,
               bool has_asked_members);

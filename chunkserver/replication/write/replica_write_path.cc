@@ -131,6 +131,7 @@ Status ReplicaWritePath::TakeVersion(const ChunkWrite& write) {
   install.info.generation = std::max(here->generation, write.file.generation);
   install.info.last_session = write.session;
   install.info.last_sequence = write.sequence;
+  install.info.append = write.append;
   install.group = write.group;
   install.chunk_size = here->chunk_size;
   return parts_.disk.store().InstallBlocks(install);

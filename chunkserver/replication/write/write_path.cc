@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "chunkserver/replication/core/append_record.h"
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
 #include "chunkserver/replication/read/absence_check.h"
@@ -146,6 +147,8 @@ void WritePath::Order(const Attempt& attempt, const WriteCall& call,
   const bool is_new =
       is_missing && call.request().may_create() && attempt.repairs > 0;  // All lack it.
   if (is_missing && !is_new) return FetchMissing(attempt);
+  const Result<std::optional<StoredAppend>> append = parts_.disk.store().LastAppend(id);
+  if (!append.has_value()) return Refuse(call, append.error());
   const std::optional<ChunkVersion> version = group.NextVersion(row.epoch);
   if (!version.has_value()) {
     return call.Fail(
@@ -153,6 +156,10 @@ void WritePath::Order(const Attempt& attempt, const WriteCall& call,
   }
   OrderedWrite ordered = OrderedAt(call, *version, IsBulk(call, *gate));
   if (is_new) ordered.request.clear_must_exist();
+  // The size of a file must not depend on one disk, which may fail together with the mount.
+  if (row.active_count() < 2 || parts_.table.cluster_version() < kFewerCommitsClusterVersion)
+    ordered.request.clear_append();
+  KeepNewerAppend(*append, ordered.request);
   const auto write =
       std::make_shared<PendingWrite>(std::move(ordered), group.ChooseTargets(row, id));
   write->AddCall(call);

@@ -7,6 +7,7 @@ cairn_test(cairn_chunkreplication_test
           ../metaserver_calls_test.cc ../service/chunk_service_test.cc
           ../service/request_checks_test.cc ../service/token_gate_test.cc ../scrub/scrub_walk_test.cc
           ../scrub/scrubber_test.cc ../disk_server_test.cc ../disk_set_test.cc core/backfill_test.cc
+          core/append_record_test.cc
           core/block_sources_test.cc core/chunk_copy_test.cc core/chunk_difference_test.cc core/disputes_test.cc
           core/group_row_test.cc core/group_state_test.cc core/job_schedule_test.cc core/member_failures_test.cc
           core/trimmed_write_test.cc core/wire_test.cc core/witnesses_test.cc core/write_progress_test.cc

@@ -91,11 +91,20 @@ std::string WithByte(const std::string& key, std::string value, size_t at, char 
   return value;
 }
 
+TEST(ChunkFormat, AChunkRowKeepsItsAppendRecord) {
+  const std::string key = ChunkKey(kOddChunk);
+  ChunkRow row = SomeRow();
+  row.append = {SessionId(7), 3, uint64_t{5} << 32, {-2, 999'999'999}};
+  EXPECT_EQ(DecodeChunkRow(key, EncodeChunkRow(key, row)).value().append, row.append);
+}
+
 // What is not understood would be lost when the row is written again.
 TEST(ChunkFormat, FlagsOfAnotherVersionAreRefused) {
   const std::string key = ChunkKey(kOddChunk), value = EncodeChunkRow(key, SomeRow());
   EXPECT_EQ(WithByte(key, value, 1, 1), value);
-  EXPECT_EQ(CodeOf(DecodeChunkRow(key, WithByte(key, value, 1, 3))), ErrorCode::kNotSupported);
+  EXPECT_EQ(CodeOf(DecodeChunkRow(key, WithByte(key, value, 1, 5))), ErrorCode::kNotSupported);
+  EXPECT_EQ(CodeOf(DecodeChunkRow(key, WithByte(key, value, 1, 3))), ErrorCode::kCorruption)
+      << "the flag of an append record without one";
   EXPECT_EQ(CodeOf(DecodeChunkRow(key, WithByte(key, value, 1, 0))), ErrorCode::kCorruption)
       << "a digest of a chunk that is not sealed";
   const std::string mark = EncodeScrubMark(ScrubMarkKey(), {});

@@ -33,6 +33,13 @@ std::vector<uint32_t> CrcsOf(uint32_t offset, std::span<const std::byte> data) {
   return crcs;
 }
 
+void AddAppendRecord(SessionId session, uint32_t length, v1::WriteChunkRequest& request) {
+  v1::AppendRecord& record = *request.mutable_append();
+  record.set_session(session.value);
+  record.set_generation(request.chunk().generation());
+  record.set_size(uint64_t{request.chunk().index()} * kChunkBytes + request.offset() + length);
+}
+
 }  // namespace
 
 ChunkClient::ChunkClient(ChunkWorld& world, Wires& wires, FileTruth& truth, MapKeeper& keeper,
@@ -164,6 +171,7 @@ void ChunkClient::DoSomething(InodeId inode) {
   bool is_over = true;
   if (what < (limit += plan.syncs)) {
     Sync(id);
+    CheckAppend(id);
   } else if (what < limit + plan.writes) {
     truth_.PrepareWrite(inode);
     const auto write = file.writes.insert(file.generation);
@@ -242,6 +250,7 @@ bool ChunkClient::Write(ChunkId id) {
   request.set_fill(fill);
   request.set_sync((world_.plan.seed + sequence_) % 5 == 0 && world_.plan.seed % 2 == 1);
   if (fills) request.set_length(length);
+  if (!fills && request.sync()) AddAppendRecord(session_, length, request);
   request.set_must_exist(truth_.file(id.inode).runs.contains(id.index));
   request.set_may_create(!request.must_exist());
   // What is there stays, and what is not there reads as before.
@@ -283,6 +292,8 @@ void ChunkClient::NoteWritten(const v1::WriteChunkRequest& request, const Acknow
   const Epoch epoch(request.chunk().epoch());
   if (response.synced()) {
     truth_.SyncedWrite(id, write);
+    auto& synced = truth_.file(id.inode).synced_appends[id.index];
+    synced = std::max(synced, {response.append().generation(), response.append().size()});
   } else {
     unsynced_.try_emplace(id, Unsynced{epoch, {}}).first->second.writes.push_back(write);
   }
@@ -398,6 +409,29 @@ void ChunkClient::NoteSynced(ChunkId id, Time begun, const Status& status) {
   world_.violations.Add("C3", fmt::format("chunk {} lost nothing: {}", id, status));
 }
 
+void ChunkClient::CheckAppend(ChunkId id) {
+  SimulatedFile& file = truth_.file(id.inode);
+  const auto [generation, size] = file.synced_appends[id.index];
+  const InodeId top = file.top;
+  if (state_ != State::kServed || size == 0 || generation != file.generation || top.value == 0)
+    return;
+  v1::MapChunkRequest request;
+  *request.mutable_chunk() = truth_.AddressOf(id);
+  request.mutable_chunk()->set_inode(top.value);
+  const PgId group = truth_.GroupOf(id);
+  request.mutable_chunk()->set_epoch(RowOf(group).epoch());
+  const std::optional<ServerId> primary = Primary(group);
+  if (!primary) return;
+  const Result<RawReply> reply =
+      wires_.CallAndWait(port_, keeper_.Locate(*primary), v1::CHUNK_FETCH_APPEND, request, {},
+                         Deadline::After(kCallWait));
+  if (!reply || file.removed || generation != file.generation || top != file.top) return;
+  const v1::AppendRecord found = reply->Parse<v1::MapChunkResponse>().value().append();
+  if (found.generation() == generation && found.size() >= size) return;
+  world_.violations.Add("L5", fmt::format("chunk {} records size {}, but {} was synced", id,
+                                          found.size(), size));
+}
+
 void ChunkClient::ReadEverything(std::function<void()> then) {
   done_ = false;
   if (!has_session()) BeginAnew();
@@ -409,6 +443,7 @@ void ChunkClient::ReadEverything(std::function<void()> then) {
       for (uint32_t index = 0; index < static_cast<uint32_t>(world_.plan.chunks); ++index) {
         Read({inode, index}, 0, 6);
         Read({inode, index}, 62, 5);
+        CheckAppend({inode, index});
       }
     }
     done_ = true;

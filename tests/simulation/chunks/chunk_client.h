@@ -52,6 +52,8 @@ class ChunkClient {
   void NoteWritten(const v1::WriteChunkRequest& request, const AcknowledgedWrite& write,
                    const v1::WriteChunkResponse& response);
   void CheckFailedWrite(const v1::WriteChunkRequest& request, const Status& status);
+  // Asks for the append record as the leader would. It must cover every synced one (rule L5).
+  void CheckAppend(ChunkId id);
   bool Sync(ChunkId id);  // Returns whether it succeeded.
   void NoteSynced(ChunkId id, Time begun, const Status& status);
   // Repeats the call to the primary until it ends for good, or this client has no more patience.

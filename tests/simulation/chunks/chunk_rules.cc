@@ -251,6 +251,9 @@ void ChunkRules::CheckSame(ChunkId id, ServerId other, const ChunkBlocks& ours,
                           theirs.info.version.epoch, theirs.info.version.counter));
     return;
   }
+  if (ours.info.append != theirs.info.append) {
+    world_.violations.Add("L5", fmt::format("chunk {} has another append on server {}", id, other));
+  }
   // Cuts wait for the next access: stamps may differ, versions not.
   if (ours.info.version == theirs.info.version) return;
   world_.violations.Add("C6", fmt::format("chunk {} has another version on server {}", id, other));

@@ -58,6 +58,8 @@ struct SimulatedFile {
   bool is_paused = false;              // No write and no truncation begins.
   std::multiset<uint64_t> writes;      // The generation of each one that a client waits for.
   bool has_stray_write = false;        // One was given up, and may still reach the top.
+  // By chunk, the generation and size in the newest append record that was synced.
+  std::map<uint32_t, std::pair<uint64_t, uint64_t>> synced_appends;
 };
 
 struct AcknowledgedWrite {

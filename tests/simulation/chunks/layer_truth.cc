@@ -86,6 +86,7 @@ void FileTruth::PrepareWrite(InodeId inode) {
 }
 
 void FileTruth::Freeze(InodeId inode) {
+  files_.at(inode).synced_appends.clear();  // Its writers have committed them.
   SimulatedFile& file = files_.at(inode);
   if (file.top == InodeId()) return;
   world_.trace.Line([&] { return fmt::format("layer {} is frozen", file.top); });

@@ -297,6 +297,8 @@ const Bug kBugs[] = {
     {"L1TicketDropped", ReplicationBug::kNone, ChunkBug::kTicketDropped, kBudget, Runs::kSessions},
     {"L1FencePassesEarly", ReplicationBug::kNone, ChunkBug::kFencePassesEarly, kBudget,
      Runs::kSessions},
+    {"L5WriteDropsAppend", ReplicationBug::kWriteDropsAppend},
+    {"L5CopyDropsAppend", ReplicationBug::kCopyDropsAppend},
     {"S3OldEraServed", ReplicationBug::kOldEraServed, ChunkBug::kNone, kBudget, Runs::kLayers},
     {"S4EraNotFlushed", ReplicationBug::kEraNotFlushed, ChunkBug::kNone, kBudget,
      Runs::kLayersAndPower},

@@ -45,6 +45,9 @@ class SlowStore final : public ChunkStore {
   Result<ChunkRead> FetchUnverified(ChunkId id, uint32_t first_block, uint32_t count) override;
   Result<std::optional<ChunkInfo>> Info(ChunkId id) override;
   Result<uint32_t> PresentBlocks(ChunkId id) override { return below_.PresentBlocks(id); }
+  Result<std::optional<StoredAppend>> LastAppend(ChunkId id) override {
+    return below_.LastAppend(id);
+  }
   Result<std::vector<ChunkInfo>> List(PgId group, std::optional<ChunkId> after,
                                       size_t limit) override;
   Result<std::vector<ChunkInfo>> ListUnsealed(PgId group, std::optional<ChunkId> after,
