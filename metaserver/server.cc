@@ -130,7 +130,7 @@ Status RunningMetaserver::OpenCore(const MetaserverConfig& config) {
         ->CallAsync(v1::CHUNK_PROMPT, v1::PromptRequest(), {}, deadline, [](const auto&) {});
   };
   core_.emplace(CoreParts{storage_.state(), tasks_, storage_.reserve(), *remover_,
-                          MakeMergeCall(*channels_), prompt,
+                          MakeMergeCall(*channels_), MakeFetchAppendCall(*channels_), prompt,
                           [this] { return directory().identity().server; }, HostMemoryBytes()});
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, core_->maps.Get());
   RETURN_IF_ERROR(CheckIdentity(*map, directory()));

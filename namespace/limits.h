@@ -17,6 +17,10 @@ constexpr uint64_t MaxFileSize(uint32_t chunk_size) {
 
 // A file of at most this size keeps its contents in its inode (rule L6).
 inline constexpr uint64_t kMaxInlineBytes = kBlockSize;
+// The same for a short-lived database journal (decision 0068).
+inline constexpr uint64_t kMaxInlineJournalBytes = 32u << 10;
+// The most files in one CommitWrites request.
+inline constexpr int kMaxBatchedCommits = 32;
 
 // A mount reserves chunks before it writes past the committed size (rule L5). Creating a file
 // reserves the first kChunksOfNewFile, and one Extend request at most kMaxExtendChunks.

@@ -100,8 +100,18 @@ uint64_t EndOfRuns(const ChunkRuns& runs) {
   return runs.empty() ? 0 : EndOfRun(*runs.rbegin());
 }
 
+v1::FileMap MapWithoutInlineData(const v1::FileMap& file) {
+  v1::FileMap stripped;
+  const uint64_t blocks = BlockEnd(file.inline_data().size()) / kBlockSize;
+  if (blocks > 1) stripped.add_sparse()->set_blocks(static_cast<uint32_t>(blocks));
+  return stripped;
+}
+
 // A chunk counts as full up to the end of the file, unless it is listed as sparse.
 uint64_t AllocatedBytes(const v1::FileMap& file, uint64_t size_bytes) {
+  if (file.inline_data().size() > kBlockSize) return BlockEnd(file.inline_data().size());
+  if (!file.has_layout() && !file.sparse().empty())
+    return uint64_t{file.sparse(0).blocks()} * kBlockSize;
   // A listing leaves out the contents of a small file, and its layout with them.
   if (!file.inline_data().empty() || !file.has_layout()) return size_bytes == 0 ? 0 : kBlockSize;
   const uint64_t chunk_size = file.layout().chunk_size();

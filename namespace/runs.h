@@ -34,5 +34,7 @@ uint64_t EndOfRuns(const ChunkRuns& runs);
 
 // Returns the room that one copy of a file of this size takes, as st_blocks tells it.
 uint64_t AllocatedBytes(const v1::FileMap& file, uint64_t size_bytes);
+// Returns a map of an inline file that has only what AllocatedBytes needs.
+v1::FileMap MapWithoutInlineData(const v1::FileMap& file);
 
 }  // namespace cairn

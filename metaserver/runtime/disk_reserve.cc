@@ -18,7 +18,7 @@ constexpr Duration kDataDiskCountsAsFullFor = std::chrono::seconds(5);
 
 bool StoresAcceptedWrites(const v1::Command& command) {
   if (command.has_commit_write()) return !TellsOnlyOfReading(command.commit_write());
-  return command.extend().has_chunks();
+  return command.has_commit_writes() || command.extend().has_chunks();
 }
 
 // A database is read under locks, and a shorter retention frees space.

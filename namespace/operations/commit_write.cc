@@ -99,7 +99,7 @@ Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWrite
   outcome.set_inode(request.inode());
 
   // What was cut off after it was written stays cut off. Inline data comes after every cut.
-  std::optional<uint64_t> limit = kMaxInlineBytes;
+  std::optional<uint64_t> limit = std::max(kMaxInlineBytes, request.inline_data().size());
   if (request.has_inline_data()) {
     RETURN_IF_ERROR(TakeInlineData(request, inode, txn));
   } else {
@@ -156,6 +156,10 @@ Result<v1::Outcome> CommitWrite(const v1::Command& command, MetadataTransaction&
   ASSIGN_OR_RETURN(v1::InodeRecord inode, LoadRegularFile(txn, InodeId(request.inode())));
   RETURN_IF_ERROR(CheckNotLeaving(txn, inode));
   RETURN_IF_ERROR(CheckRequest(request, inode));
+  if (request.defers_appends() && txn.state().cluster_version() >= kFewerCommitsClusterVersion) {
+    const SessionId session(request.id().session());
+    RETURN_IF_ERROR(AllowDeferredAppends(InodeId(request.inode()), session, txn));
+  }
   if (!request.shared()) return TakeWrites(command, request, inode, txn);
   return TakeWrites(command, MergedWithOthers(request, inode), inode, txn);
 }

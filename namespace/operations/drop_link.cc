@@ -103,6 +103,9 @@ Status ReleaseHolder(InodeId inode, SessionId session, MetadataTransaction& txn)
     if (holder != session.value) left.add_holders(holder);
   }
   if (left.holders_size() == orphan->holders_size()) return OkStatus();
+  // The trash must get the file with its synced appends.
+  ASSIGN_OR_RETURN(const bool is_recovering, AwaitsAppendRecovery(txn, inode, session));
+  if (is_recovering) return OkStatus();
   if (!left.holders().empty()) {
     PutOrphan(inode, std::move(left), txn);
     return OkStatus();

@@ -49,6 +49,7 @@ Status AddExtender(InodeId inode, SessionId session, const v1::ChunkRun& chunks,
   v1::ExtendRecord record = std::move(row).value_or(v1::ExtendRecord());
   AddSession(*record.mutable_sessions(), session);
   record.set_shared(shared);
+  record.clear_recovering_session();  // It had no write lease, so it had committed everything.
   if (chunks.count() > 0) AddChunks(chunks, *record.mutable_runs());
   txn.Put(key, record);
   txn.NoteUse(FileUse::Kind::kBeganWriting, session, inode);
@@ -91,12 +92,44 @@ Result<bool> RemoveFailedExtender(SessionId session, uint64_t failed_end, v1::In
 Result<bool> CutForTheGone(v1::InodeRecord& inode, MetadataTransaction& txn) {
   const std::string key = schema::ExtendKey(InodeId(inode.attributes().inode()));
   ASSIGN_OR_RETURN(const auto row, LoadRow<v1::ExtendRecord>(txn, key));
-  if (!row) return false;
+  if (!row || row->recovering_session() != 0) return false;
   ASSIGN_OR_RETURN(const bool any_lives, AnyLives(row->sessions(), txn));
   if (any_lives) return false;
   RETURN_IF_ERROR(CutAtSize(inode, txn));
   txn.Erase(key);
   return true;
+}
+
+Status AllowDeferredAppends(InodeId inode, SessionId session, MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(auto row, LoadRow<v1::ExtendRecord>(txn, schema::ExtendKey(inode)));
+  if (!row) row.emplace();
+  if (std::ranges::count(row->sessions(), session.value) == 0) row->add_sessions(session.value);
+  row->set_defers_appends(true);
+  txn.Put(schema::ExtendKey(inode), *row);
+  return OkStatus();
+}
+
+// All sessions but the last have committed their writes for a recall.
+Status BeginAppendRecovery(InodeId inode, SessionId session, MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(auto row, LoadRow<v1::ExtendRecord>(txn, schema::ExtendKey(inode)));
+  if (!row || !row->defers_appends() || *row->sessions().rbegin() != session.value)
+    return OkStatus();
+  row->set_recovering_session(session.value);
+  txn.Put(schema::ExtendKey(inode), *row);
+  return OkStatus();
+}
+
+Status EndAppendRecovery(InodeId inode, MetadataTransaction& txn) {
+  ASSIGN_OR_RETURN(auto row, LoadRow<v1::ExtendRecord>(txn, schema::ExtendKey(inode)));
+  if (!row) return OkStatus();
+  row->clear_recovering_session();
+  txn.Put(schema::ExtendKey(inode), *row);
+  return OkStatus();
+}
+
+Result<bool> AwaitsAppendRecovery(const ReadView& view, InodeId inode, SessionId session) {
+  ASSIGN_OR_RETURN(const auto row, LoadRow<v1::ExtendRecord>(view, schema::ExtendKey(inode)));
+  return row && session != SessionId() && row->recovering_session() == session.value;
 }
 
 Result<ChunkRuns> ChunksOfExtenders(InodeId inode, const MetadataTransaction& txn) {

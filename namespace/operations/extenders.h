@@ -39,6 +39,15 @@ Result<bool> RemoveFailedExtender(SessionId session, uint64_t failed_end, v1::In
 // nothing was changed.
 Result<bool> CutForTheGone(v1::InodeRecord& inode, MetadataTransaction& txn);
 
+// Synced appends (decision 0067).
+
+// From now on the file's writer may leave the size of a synced append in the last chunk.
+Status AllowDeferredAppends(InodeId inode, SessionId session, MetadataTransaction& txn);
+// `session` has ended. If it may have left such a size, the cut waits for EndAppendRecovery.
+Status BeginAppendRecovery(InodeId inode, SessionId session, MetadataTransaction& txn);
+Status EndAppendRecovery(InodeId inode, MetadataTransaction& txn);
+Result<bool> AwaitsAppendRecovery(const ReadView& view, InodeId inode, SessionId session);
+
 // The chunks past the size that somebody may have written.
 Result<ChunkRuns> ChunksOfExtenders(InodeId inode, const MetadataTransaction& txn);
 

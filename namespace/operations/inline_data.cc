@@ -2,15 +2,18 @@
 
 #include <algorithm>
 
+#include "common/cluster_version.h"
 #include "namespace/operations/extenders.h"
 
 namespace cairn {
 
 namespace {
 
-Status CheckWhole(const v1::CommitWriteRequest& request, const v1::InodeRecord& inode) {
+Status CheckWhole(const v1::CommitWriteRequest& request, const v1::InodeRecord& inode,
+                  uint32_t cluster_version) {
   const uint64_t size_bytes = request.inline_data().size();
-  if (size_bytes > kMaxInlineBytes) {
+  const bool has_journals = cluster_version >= kFewerCommitsClusterVersion;
+  if (size_bytes > (has_journals ? kMaxInlineJournalBytes : kMaxInlineBytes)) {
     return Status::Error(ErrorCode::kTooLarge, "{} bytes exceed the inline data limit of inode {}",
                          size_bytes, request.inode());
   }
@@ -31,7 +34,7 @@ bool ReplacesWhatWasKnown(const v1::CommitWriteRequest& request, const v1::Inode
 
 Status TakeInlineData(const v1::CommitWriteRequest& request, v1::InodeRecord& inode,
                       MetadataTransaction& txn) {
-  RETURN_IF_ERROR(CheckWhole(request, inode));
+  RETURN_IF_ERROR(CheckWhole(request, inode, txn.state().cluster_version()));
   v1::FileMap& file = *inode.mutable_file();
   const bool had_chunks = !file.runs().empty() || file.generation() != 0;
   if (had_chunks || !ReplacesWhatWasKnown(request, inode)) {

@@ -14,6 +14,11 @@ namespace cairn {
 // The inode holds all that was written to the file. An empty file is not inline.
 inline bool IsInline(const v1::InodeRecord& inode) { return !inode.file().inline_data().empty(); }
 
+// A mount before release 0.4 would read zeros past kMaxInlineBytes of such a file.
+inline bool IsInlineJournal(const v1::FileMap& file) {
+  return file.inline_data().size() > kMaxInlineBytes;
+}
+
 // Takes the contents that a commit brings, but for their size.
 // kStaleGeneration: they replace others than the writer knew, or the file has chunks or was cut;
 // kWouldBlock: another session may be writing chunks.

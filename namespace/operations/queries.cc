@@ -8,6 +8,7 @@
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/rows/schema.h"
+#include "namespace/runs.h"
 #include "permissions/access.h"
 #include "permissions/acl.h"
 #include "permissions/xattr_rules.h"
@@ -104,6 +105,7 @@ v1::EntryResponse EntryOf(v1::InodeRecord inode) {
 
 v1::EntryResponse WithoutContents(v1::EntryResponse entry) {
   if (entry.file().inline_data().empty()) return entry;
+  *entry.mutable_file()->mutable_sparse() = MapWithoutInlineData(entry.file()).sparse();
   // Clearing the field would keep its buffer, and a listing holds a thousand entries.
   std::string().swap(*entry.mutable_file()->mutable_inline_data());
   entry.mutable_file()->clear_layout();

@@ -93,6 +93,7 @@ cairn_test(cairn_metadata_service_test
           api/metadata/lookup_handlers_test.cc leader/sessions/loss_reports_test.cc api/metadata/name_handlers_test.cc
           api/metadata/open_handlers_test.cc api/metadata/pipeline_test.cc api/metadata/removal_handlers_test.cc
           api/metadata/service_test.cc api/metadata/session_handlers_test.cc api/metadata/write_handlers_test.cc
+          leader/expiry/recovering_files_test.cc
           api/metadata/xattr_handlers_test.cc leader/access/authorizer_test.cc leader/access/export_scope_test.cc
           leader/access/principal_test.cc machine/rows/reach_test.cc leader/access/token_issuer_test.cc
           leader/sessions/change_follower_test.cc

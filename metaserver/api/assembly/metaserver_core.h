@@ -15,6 +15,7 @@
 #include "metaserver/leader/disks/membership.h"
 #include "metaserver/leader/disks/move_monitor.h"
 #include "metaserver/leader/disks/repair_watch.h"
+#include "metaserver/leader/expiry/append_recovery.h"
 #include "metaserver/leader/expiry/session_ticker.h"
 #include "metaserver/leader/reclaim/layer_collector.h"
 #include "metaserver/leader/reclaim/reaper.h"
@@ -31,9 +32,10 @@ struct CoreParts {
   ReplicatedState& state;
   TaskScheduler& tasks;
   DiskReserve& reserve;
-  // The three calls to chunkservers.
+  // The four calls to chunkservers.
   ChunkRemover& remover;
   MergeCall merge;
+  FetchAppendCall fetch_append;
   EraWatch::Prompt prompt;
   std::function<ServerId()> self;
   uint64_t memory_bytes = 0;  // Limits the number of leases.
@@ -70,6 +72,7 @@ class MetaserverCore : public CoreParts {
                     std::bind_front(&Proposer::TellWoken, &metadata.proposer())};
   SessionTicker ticker{
       {&metadata.keeper(), &notices, &leases, &tokens, &locks, &guard, MakeFenceQuery()}, tasks};
+  AppendRecovery appends{state, maps, metadata.keeper().recovering(), fetch_append, tasks};
 
   AccountingTask accounting{state, tasks};
   Reaper reaper{state, maps, registry, remover, tasks};

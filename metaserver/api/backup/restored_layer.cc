@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "metaserver/leader/retained/layer_holders.h"
+#include "metaserver/machine/cluster/recover_appends.h"
 #include "metaserver/machine/rows/layer_rows.h"
 #include "namespace/rows/scan_rows.h"
 
@@ -100,6 +101,24 @@ Result<bool> RestoredLayer::IsWantedAbove(const ReadView& view, uint32_t index) 
   return RunsHold(*wanted_above_, index);
 }
 
+Status RestoredLayer::AdoptAppends(const ReadView& view, const v1::StoredChunk& copy) {
+  const v1::ChunkSummary& summary = copy.summary();
+  // A truncation that the restored rows do not know may have removed the appended bytes.
+  if (!summary.has_append() || summary.generation() != summary.append().generation())
+    return OkStatus();
+  ASSIGN_OR_RETURN(const auto writers, LoadRow<v1::ExtendRecord>(view, schema::ExtendKey(writer_)));
+  if (!writers || !writers->defers_appends() || writers->sessions().empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const v1::InodeRecord file, LoadInode(view, writer_));
+  v1::RecoverAppendsCommand appends;
+  appends.set_inode(writer_.value);
+  appends.set_session(*writers->sessions().rbegin());
+  *appends.mutable_record() = summary.append();
+  if (!ExtendsFile(appends, file)) return OkStatus();
+  if (!has_base_) file_.mutable_attributes()->set_size(appends.record().size());
+  appends_ = std::move(appends);
+  return OkStatus();
+}
+
 Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::PlacementGroup* group,
                                           const ChunkCopies& copies, bool is_rebuild) {
   using Kind = ChunkVerdict::Kind;
@@ -132,6 +151,9 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
                                              : verdict.kind];
   if (verdict.kind != Kind::kStray) AddRun(found_, index, uint64_t{index} + 1);
   const bool has_known_blocks = !has_base_ || verdict.kind == Kind::kStray;
+  // A backup discards the appends that came after it.
+  if (!is_frozen() && !verdict.keepers.empty() && (is_rebuild || verdict.kind == Kind::kIntact))
+    RETURN_IF_ERROR(AdoptAppends(view, copies.at(*verdict.keepers.begin())));
   if (is_rebuild && !is_frozen() && has_known_blocks && HasGrown(file_, copies, verdict)) {
     ++grown_chunks_;
   }
@@ -148,6 +170,7 @@ std::optional<v1::RestoredFile> RestoredLayer::Finish(FoldedChunks& folded,
                                                       v1::RestoreCommand& command) {
   using Kind = ChunkVerdict::Kind;
   if (!is_frozen()) {
+    if (appends_) *command.mutable_reconcile()->add_appends() = *appends_;
     if (needs_cut_) command.mutable_reconcile()->add_cut_files(writer_.value);
   } else if (needs_cut_ || !taken_from_above_.empty()) {
     v1::RestoreCommand::GrownLayer& grown = *command.mutable_reconcile()->add_layers();

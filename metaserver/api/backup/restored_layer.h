@@ -40,6 +40,8 @@ class RestoredLayer {
  private:
   Status Describe(const ReadView& view, const v1::InodeRecord* inode, const v1::LayerRecord* layer);
   Result<bool> IsWantedAbove(const ReadView& view, uint32_t index);
+  // Extends the file by the appends that its last writer had synced to this chunk (rule L5).
+  Status AdoptAppends(const ReadView& view, const v1::StoredChunk& copy);
 
   InodeId number_;
   FileChunks chunks_;
@@ -52,6 +54,7 @@ class RestoredLayer {
   ChunkRuns found_;
   ChunkRuns taken_from_above_;
   uint64_t grown_chunks_ = 0;
+  std::optional<v1::RecoverAppendsCommand> appends_;
   bool needs_cut_ = false;
 };
 

@@ -146,6 +146,10 @@ void HandleReadDirectory(
       parts.tokens.AddReadToken(call.principal(), session, request.caller(), *item.mutable_entry());
     }
     if (!has_writer) continue;
+    if (!parts.keeper.recovering().CheckAvailable({inode}).ok()) {
+      item.clear_entry();  // Its size is unknown, which must not block the listing.
+      continue;
+    }
     item.mutable_entry()->set_lease(v1::LEASE_NONE);
     const auto show = [&parts, inode, reply, &item](const v1::RecallAnswer& written) {
       parts.replies.ShowWritten(inode, written, *item.mutable_entry());

@@ -31,7 +31,9 @@ bool MayOpenToRead(const PeekCall& call, const v1::Attributes& file) {
 // The bytes of a small file, like the token of a large one, are only for those who may open it.
 void AddContentsOrHide(const HandlerParts& parts, const PeekCall& call, v1::EntryResponse& entry) {
   if (!entry.has_file()) return;
-  if (!call.request().wants_contents() || !MayOpenToRead(call, entry.attributes())) {
+  const bool is_unreadable = IsInlineJournal(entry.file()) && MisreadsInlineJournals(call.peer());
+  if (is_unreadable || !call.request().wants_contents() ||
+      !MayOpenToRead(call, entry.attributes())) {
     entry = WithoutContents(std::move(entry));
   } else if (!entry.file().runs().empty()) {
     entry.set_token(parts.tokens.IssueForReading(SessionId(call.request().reader()), entry));

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "metaserver/api/metadata/older_mounts.h"
 #include "metaserver/leader/access/authorizer.h"
 #include "rpc/dispatcher.h"
 
@@ -34,6 +35,10 @@ class PendingRequest {
 
   // This is the last stage: the principal gets only what it may see.
   void Reply(const Response& response) const {
+    if constexpr (std::is_same_v<Response, v1::EntryResponse>) {
+      if (IsInlineJournal(response.file()) && MisreadsInlineJournals(peer()))
+        return Finish(HideInlineJournal(request(), response));
+    }
     if constexpr (requires { authorizer_->Filter(principal(), RequestScope(), response); }) {
       if (principal().is_confined()) {
         const RequestScope scope = ScopeOf(request(), state_->effect);

@@ -154,6 +154,12 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
     if (!allowed.ok()) return call->Fail(allowed);
   }
 
+  if (const RecoveringFiles& files = parts.keeper.recovering(); files.has_unavailable()) {
+    const Status available =
+        files.CheckAvailable(InodesNamedBy(*parts.state.View(), TargetsIn(request)));
+    if (!available.ok()) return call->Fail(available);
+  }
+
   // No other session may have a delegation of what the request reads (rule L12).
   if (parts.leases.CountDelegations(/*except=*/*session) > 0) {
     const std::vector<InodeId> inodes = InodesReadBy(*parts.state.View(), request);

@@ -31,6 +31,7 @@ void FinishOpenSession(const HandlerParts& parts, const OpenSessionCall& call, S
     if (IsHolder(*view, inode, session).value_or(false)) files.held.push_back(inode);
   }
   parts.sessions.NoteKnownRules(session, call.request().known_rules());
+  if (MisreadsInlineJournals(call.peer())) parts.sessions.NoteOlderMount(session);
   if (parts.sessions.Reclaim(session, files.held)) parts.orphans.ReleaseOrphansOf(session);
   parts.sessions.SetHard(session, call.request().hard());
   const v1::Export* rule = call.principal().export_rule();
@@ -139,7 +140,7 @@ void HandleCloseSession(
   command.mutable_close_session()->set_session(call.session().value);
   parts.proposer.Propose(std::move(command), [&parts, call](const auto& outcome) {
     if (!outcome) return call.Fail(outcome.error());
-    parts.leases.Drop(call.session());
+    parts.keeper.OnClosed(call.session());
     LOG_INFO("session closed session={}", call.session());
     call.Reply({});
   });
@@ -157,6 +158,8 @@ void FinishListen(const HandlerParts& parts, const ListenCall& call, v1::ListenR
   if (!call.principal().is_local_user() && news.cluster_version() >= kSmallFilesClusterVersion) {
     news.set_may_open_under_lease(parts.leases.AllowOpens(session));
   }
+  news.set_may_inline_journals(news.cluster_version() >= kFewerCommitsClusterVersion &&
+                               parts.sessions.AllReadInlineJournals());
   news.set_power_losses(parts.groups.CountPowerLosses());
   news.set_awaits_power_loss_checks(parts.sessions.AwaitsPowerLossChecks(news.power_losses()));
   call.Reply(news);

@@ -8,6 +8,7 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/api/metadata/pipeline.h"
+#include "metaserver/machine/apply/command_table.h"
 #include "namespace/operations/access_time.h"
 #include "namespace/operations/inline_data.h"
 #include "namespace/rows/rows.h"
@@ -147,11 +148,72 @@ void HandleCommitWrite(const HandlerParts& parts,
                            });
 }
 
+using CommitWritesCall = PendingRequest<v1::CommitWritesRequest, v1::CommitWritesResponse>;
+
+// Checks each commit as if it had come alone.
+Result<v1::Command> AuthorizeCommits(const HandlerParts& parts, const CommitWritesCall& call) {
+  if (call.request().commits_size() > kMaxBatchedCommits) {
+    return Fail(ErrorCode::kTooLarge, "too many commits in one request: {} (limit {})",
+                call.request().commits_size(), kMaxBatchedCommits);
+  }
+  v1::Command command;
+  *command.mutable_commit_writes() = call.request();
+  for (v1::CommitWriteRequest& commit : *command.mutable_commit_writes()->mutable_commits()) {
+    if (!commit.has_inline_data() || commit.shared())
+      return Fail(ErrorCode::kInvalidArgument, "only inline data can be committed in a batch");
+    *commit.mutable_id() = call.request().id();
+    RETURN_IF_ERROR(parts.authorizer.Authorize(call.peer(), Effect::kWrite, commit));
+    RETURN_IF_ERROR(parts.authorizer.CheckWriter(call.principal(), call.session(),
+                                                 InodeId(commit.inode()), commit.token()));
+    commit.clear_id();
+    commit.clear_token();
+  }
+  return command;
+}
+
+void FinishCommitWrites(const HandlerParts& parts, const CommitWritesCall& call) {
+  v1::CommitWritesResponse response;
+  for (const v1::CommitWriteRequest& commit : call.request().commits()) {
+    const InodeId inode(commit.inode());
+    if (commit.last()) parts.leases.StopWriting(call.session(), inode);
+    RecallIfFull(parts, call.session(), inode);
+    Result<v1::EntryResponse> entry = parts.replies.LeasedEntry(call.session(), inode);
+    if (!entry && entry.error().code() != ErrorCode::kStaleHandle) return call.Fail(entry.error());
+    *response.add_entries() = std::move(entry).value_or(v1::EntryResponse());
+  }
+  call.Reply(response);
+}
+
+// A writer's change waits for no recall (rule L4), so no file of the batch can delay the others.
+void HandleCommitWrites(const HandlerParts& parts, const CommitWritesCall& call) {
+  Result<v1::Command> command = AuthorizeCommits(parts, call);
+  if (!command) return call.Fail(command.error());
+  const SessionId session = call.session();
+  std::vector<InodeId> inodes;
+  for (const auto& commit : call.request().commits()) inodes.emplace_back(commit.inode());
+  const auto is_leased = [&](InodeId inode) {
+    return parts.leases.Writes(session, inode) && !parts.leases.Shares(session, inode);
+  };
+  if (!std::ranges::all_of(inodes, is_leased)) {
+    if (!HasReply(*parts.state.View(), *command))
+      return call.Fail({ErrorCode::kWouldBlock, "the batch needs the write leases of its files"});
+    inodes.clear();  // The log answers a retry.
+  }
+  const auto reply = [&parts, call](const Result<v1::Outcome>& outcome) {
+    outcome ? FinishCommitWrites(parts, call) : call.Fail(outcome.error());
+  };
+  parts.leases.BeginChange(session, std::move(inodes),
+                           [&parts, command = *std::move(command), reply](auto change) mutable {
+                             parts.proposer.Propose(std::move(command), reply, std::move(change));
+                           });
+}
+
 }  // namespace
 
 void RegisterWriteHandlers(RequestPipeline& pipeline) {
   pipeline.Serve(v1::METADATA_EXTEND, Effect::kWrite, HandleExtend);
   pipeline.Serve(v1::METADATA_COMMIT_WRITE, Effect::kWrite, HandleCommitWrite);
+  pipeline.Serve(v1::METADATA_COMMIT_WRITES, Effect::kWrite, HandleCommitWrites);
 }
 
 }  // namespace cairn

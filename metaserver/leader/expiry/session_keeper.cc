@@ -9,6 +9,7 @@
 
 #include "common/logging.h"
 #include "metaserver/leader/proposals/delegation_grants.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -24,6 +25,10 @@ struct EarlierLeases {
 
 // Unless the file is shared, all but the last session have been recalled and have committed.
 void AddWriters(InodeId inode, const v1::ExtendRecord& record, EarlierLeases& leases) {
+  if (const SessionId ended(record.recovering_session()); ended != SessionId()) {
+    leases.writers.emplace_back(ended, inode);
+    leases.fences.try_emplace(ended, 0);  // A session that closed itself has no fence.
+  }
   const int count = record.sessions_size();
   for (int i = record.shared() ? 0 : std::max(0, count - 1); i < count; ++i) {
     const SessionId session(record.sessions(i));
@@ -94,6 +99,7 @@ Result<bool> HasSuccessor(const ReadView& view, const Notices& notices, SessionI
 void SessionKeeper::OnLeadership(Term term) {
   follower_.SetLeads(term != Term());
   notices_.ForgetAll();
+  recovering_.Clear();
   if (term == Term()) return leases_.Abandon();
   // A store that cannot be read has stopped the process before this.
   const Status restored = sessions_.Restore(*state_.View());
@@ -134,6 +140,14 @@ void SessionKeeper::ShutOut(SessionId session, std::function<void(const Status&)
   });
 }
 
+void SessionKeeper::OnClosed(SessionId session) {
+  {
+    absl::MutexLock lock(&mu_);
+    if (fenced_.contains(session)) return;
+  }
+  recovering_.ReleaseLeases(session);
+}
+
 void SessionKeeper::CloseSilent(SessionId session) {
   ShutOut(session, [this, session](const Status& status) {
     if (!status.ok()) return sessions_.KeepAfterAll(session);
@@ -172,11 +186,12 @@ void SessionKeeper::TendLeases(uint64_t passed_fences) {
   {
     absl::MutexLock lock(&mu_);
     for (const auto& [session, fence] : fenced_) {
-      if (fence <= passed_fences) passed.push_back(session);
+      if (fence <= passed_fences || MetaBugIs(MetaBug::kRecoversBeforeFence))
+        passed.push_back(session);
     }
     for (const SessionId session : passed) fenced_.erase(session);
   }
-  for (const SessionId session : passed) leases_.Drop(session);
+  for (const SessionId session : passed) recovering_.ReleaseLeases(session);
   notices_.Tick();
   for (const SessionId session : leases_.Tick()) CloseSilent(session);
 }

@@ -8,6 +8,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "metaserver/leader/expiry/recovering_files.h"
 #include "metaserver/leader/proposals/proposer.h"
 #include "metaserver/leader/sessions/change_follower.h"
 #include "metaserver/runtime/task_scheduler.h"
@@ -36,12 +37,15 @@ class SessionKeeper {
   // Ends a session although its mount may be alive. What it held passes on when every chunkserver
   // knows that (rule L1).
   void ShutOut(SessionId session, std::function<void(const Status&)> done);
+  // The session has closed itself. If it had been shut out before, its fence still has to pass.
+  void OnClosed(SessionId session);
   // Shuts out the sessions that were not heard for a life. Call it about once a second.
   void ExpireSilentSessions();
   // Looks after the recalls that are under way. All fences up to `passed_fences` have passed.
   void TendLeases(uint64_t passed_fences);
   // Returns whether a session that is shut out keeps leases until its fence has passed.
   bool AwaitsFences() const;
+  RecoveringFiles& recovering() { return recovering_; }
 
  private:
   void RestoreLeases(Term term);
@@ -54,6 +58,7 @@ class SessionKeeper {
   LeaseTable& leases_;
   ChangeFollower& follower_;
   Proposer& proposer_;
+  RecoveringFiles recovering_{state_, leases_};
   mutable absl::Mutex mu_;
   // These sessions were shut out, and what they held passes on after these fences.
   std::map<SessionId, uint64_t> fenced_ ABSL_GUARDED_BY(mu_);

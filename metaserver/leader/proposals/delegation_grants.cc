@@ -15,6 +15,7 @@
 #include "namespace/delegation_bug.h"
 #include "namespace/limits.h"
 #include "namespace/mount_rules.h"
+#include "namespace/operations/inline_data.h"
 #include "namespace/operations/lock_ranges.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/scan_rows.h"
@@ -251,6 +252,10 @@ class DelegationGrants::FileGrant {
     const std::unique_ptr<ReadView> view = grants_.state_.View();
     ASSIGN_OR_RETURN(const bool controls, Controls(*view, file));
     if (!controls) return OkStatus();
+    if (!grants_.sessions_.AllReadInlineJournals()) {
+      ASSIGN_OR_RETURN(const auto record, FindInodeRow(*view, file));
+      if (record && IsInlineJournal(record->file())) return OkStatus();
+    }
     ASSIGN_OR_RETURN(const size_t bytes, CopyInode(*view, asker_, file, *response_.mutable_rows()));
     if (bytes == 0) return OkStatus();
     const bool is_open = grants_.sessions_.MayHold(session, file);

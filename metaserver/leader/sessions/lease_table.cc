@@ -410,27 +410,33 @@ void LeaseTable::DropPlainReadLeases(SessionId session) {
   }
 }
 
-void LeaseTable::Drop(SessionId session) {
+void LeaseTable::Drop(SessionId session, const std::set<InodeId>& kept) {
   DropPlainReadLeases(session);
   notices_.Forget(session);
   ReadyOnExit ready;
   absl::MutexLock lock(&mu_);
   waits_.Forget(session);
   shut_out_.erase(session);
+  if (!kept.empty()) shut_out_.insert(session);
+  const auto is_kept = [&](InodeId inode) ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    const auto object = kept.contains(inode) ? objects_.find(inode) : objects_.end();
+    return object != objects_.end() && IsWriter(object->second, session);
+  };
   openers_.erase(session);
   std::erase_if(presumed_, [&](const auto& presumed) { return presumed.second == session; });
   if (strangers_.erase(session) > 0) WakeHeldBack(ready);
   std::vector<uint64_t> unanswered;
   for (const auto& [number, question] : questions_) {
-    if (question.holder == session) unanswered.push_back(number);
+    if (question.holder == session && !is_kept(question.inode)) unanswered.push_back(number);
   }
   for (const uint64_t number : unanswered) {
     if (questions_.contains(number)) Settle(number, v1::RecallAnswer(), ready);
   }
   if (const auto leases = sessions_.find(session); leases != sessions_.end()) {
-    const Leases inodes = std::move(leases->second);
-    sessions_.erase(leases);
-    for (const InodeId inode : inodes) Lower(session, inode, v1::LEASE_NONE, ready);
+    for (const InodeId inode : std::vector(leases->second.begin(), leases->second.end())) {
+      if (!is_kept(inode)) Lower(session, inode, v1::LEASE_NONE, ready);
+    }
+    if (kept.empty()) sessions_.erase(session);
   }
   EndDelegation(session, ready);
 }

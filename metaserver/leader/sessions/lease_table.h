@@ -110,7 +110,8 @@ class LeaseTable {
   // The inode is gone, and was held open by nobody. It changes no more: nobody has to hear of it.
   void Forget(InodeId inode);
   // The session has ended, and nothing it wrote can arrive any more (rule L1).
-  void Drop(SessionId session);
+  // Its write leases on `kept` last until a later call, and requests for them go on waiting.
+  void Drop(SessionId session, const std::set<InodeId>& kept = {});
 
   // The session waits for chunkservers, so the time for its answers to recalls begins anew.
   // `is_draining`: its writes are only slow, and make progress. Its link may then delay everything,

@@ -30,6 +30,7 @@ Status SessionTable::Restore(const ReadView& view) {
   sessions_.clear();
   openers_.clear();
   unreclaimed_.clear();
+  older_mounts_.clear();
   const BootTime now = clock_.Now();
   last_look_ = now;  // The process may be paused before its first look.
   restored_ = now;
@@ -63,6 +64,7 @@ void SessionTable::Remove(SessionId session) {
   for (const auto& [inode, number] : open) LetGoLocked(session, inode);
   sessions_.erase(entry);
   unreclaimed_.erase(session);
+  older_mounts_.erase(session);
 }
 
 bool SessionTable::Touch(SessionId session, std::optional<uint32_t> user) {
@@ -122,6 +124,16 @@ void SessionTable::NoteKnownRules(SessionId session, uint32_t rules) {
   absl::MutexLock lock(&mu_);
   const auto entry = sessions_.find(session);
   if (entry != sessions_.end()) entry->second.known_rules = rules;
+}
+
+void SessionTable::NoteOlderMount(SessionId session) {
+  absl::MutexLock lock(&mu_);
+  if (sessions_.contains(session)) older_mounts_.insert(session);
+}
+
+bool SessionTable::AllReadInlineJournals() const {
+  absl::MutexLock lock(&mu_);
+  return older_mounts_.empty() && unreclaimed_.empty();
 }
 
 uint64_t SessionTable::AddUninvitedBytes(SessionId session, uint64_t bytes) {

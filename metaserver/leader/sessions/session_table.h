@@ -59,6 +59,9 @@ class SessionTable {
   // Which rules its mount knows (namespace/mount_rules.h). It says so to each leader.
   void NoteKnownRules(SessionId session, uint32_t rules);
   uint32_t KnownRules(SessionId session) const;
+  // The session's mount cannot read inline journals. Nor may one that has not reclaimed yet.
+  void NoteOlderMount(SessionId session);
+  bool AllReadInlineJournals() const;
   // Adds up the batches that a session sends while it may have no delegation, and returns the sum.
   // 0 says that it may have one again.
   uint64_t AddUninvitedBytes(SessionId session, uint64_t bytes);
@@ -180,6 +183,7 @@ class SessionTable {
   absl::flat_hash_map<SessionId, Entry> sessions_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, std::vector<SessionId>> openers_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_set<SessionId> unreclaimed_ ABSL_GUARDED_BY(mu_);
+  absl::flat_hash_set<SessionId> older_mounts_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, Removal> removals_ ABSL_GUARDED_BY(mu_);
 };
 

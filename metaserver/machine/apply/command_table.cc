@@ -166,6 +166,8 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
                                            kNoFreeze);
     case C::kCommitAccessTimes: return Row(RunAccessTimes, kSmallFilesClusterVersion, kChangesRows,
                                            kNoQuota, kNoFreeze, &c.commit_access_times().id());
+    case C::kCommitWrites:      return Row(CommitWrites, kFewerCommitsClusterVersion, kChangesRows,
+                                           kNoQuota, kFreeze, &c.commit_writes().id());
 
     // The room for these changes was checked when the session got its delegation. They touch
     // only delegated inodes, and must never fail (rule L12).
@@ -177,6 +179,8 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
 
     // These free room.
     case C::kCloseSession:      return Row(CloseSession, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kRecoverAppends:    return Row(RecoverAppends, kFewerCommitsClusterVersion, kNone,
+                                           kNoQuota, kNoFreeze);
     case C::kCancelLock:        return Row(CancelLock, 1, kNone, kNoQuota, kNoFreeze,
                                            &c.cancel_lock().id());
     case C::kBreakLock:         return Row(BreakLock, 1, kNone, kNoQuota, kNoFreeze);

@@ -70,13 +70,16 @@ Status MarkUnfinishedOutputs(SessionId session, std::vector<InodeId> written,
 
 // The session's row is gone, and whatever it wrote past a size and did not commit goes (rule L5).
 // A file that cannot be cut yet is cut by whoever makes it longer.
-Status CutItsFiles(const std::vector<InodeId>& written, MetadataTransaction& txn) {
+Status CutItsFiles(SessionId session, const std::vector<InodeId>& written,
+                   MetadataTransaction& txn) {
   for (const InodeId id : written) {
     ASSIGN_OR_RETURN(auto inode, FindInodeRow(txn, id));
     if (!inode) {  // a session must end whatever is left behind
       txn.Erase(schema::ExtendKey(id));
       continue;
     }
+    if (!MetaBugIs(MetaBug::kCutsSyncedAppends))
+      RETURN_IF_ERROR(BeginAppendRecovery(id, session, txn));
     const Result<bool> cut = CutForTheGone(*inode, txn);
     if (!cut && cut.error().code() != ErrorCode::kBusy) return cut.error();
     // It may have overwritten bytes, so the file gets another tag (rule T2).
@@ -127,7 +130,7 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   RETURN_IF_ERROR(txn.EraseAll(schema::ReplyPrefix(id)));
   RETURN_IF_ERROR(txn.EraseAll(schema::DelegationPrefix(id)));
   RETURN_IF_ERROR(EraseAllowances(id, txn));
-  RETURN_IF_ERROR(CutItsFiles(written, txn));
+  RETURN_IF_ERROR(CutItsFiles(id, written, txn));
   RETURN_IF_ERROR(MarkUnfinishedOutputs(id, written, txn));
   RETURN_IF_ERROR(ReleaseOrphans(id, txn));
   RETURN_IF_ERROR(EndLocks(id, command.close_session().fence(), command, outcome, txn));

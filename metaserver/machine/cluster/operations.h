@@ -15,6 +15,9 @@ Result<v1::Outcome> OpenSession(const v1::Command& command, MetadataTransaction&
 Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction& txn);
 // Runs the changes that a mount has queued. Outcome.inode is the first of the reserved ids.
 Result<v1::Outcome> CommitChanges(const v1::Command& command, MetadataTransaction& txn);
+Result<v1::Outcome> CommitWrites(const v1::Command& command, MetadataTransaction& txn);
+// Outcome.changed says whether the file has grown.
+Result<v1::Outcome> RecoverAppends(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> RotateTokenKey(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> ReserveInodes(const v1::Command& command, MetadataTransaction& txn);
 Result<v1::Outcome> RaiseClusterVersion(const v1::Command& command, MetadataTransaction& txn);

@@ -8,6 +8,7 @@
 #include "common/cluster_version.h"
 #include "metaserver/machine/cluster/group_checks.h"
 #include "metaserver/machine/cluster/operations.h"
+#include "metaserver/machine/cluster/recover_appends.h"
 #include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/add_event.h"
@@ -179,7 +180,11 @@ Status CutRestoredFile(InodeId id, MetadataTransaction& txn) {
   return top == InodeId() ? OkStatus() : RaiseRestoredLayer(top, {}, txn);
 }
 
-Status ReconcileRestore(const v1::RestoreCommand::Reconcile& reconcile, MetadataTransaction& txn) {
+Status ReconcileRestore(const v1::RestoreCommand::Reconcile& reconcile, const v1::Time& time,
+                        MetadataTransaction& txn) {
+  for (const v1::RecoverAppendsCommand& appends : reconcile.appends()) {
+    RETURN_IF_ERROR(CommitAppendRecord(appends, time, txn));
+  }
   for (const uint64_t inode : reconcile.cut_files()) {
     RETURN_IF_ERROR(CutRestoredFile(InodeId(inode), txn));
   }
@@ -246,7 +251,7 @@ Status RunRestoreStep(const v1::Command& command, MetadataTransaction& txn) {
     return BeginRestoreConfirm(step.begin_confirm(), txn);
   }
   if (phase == v1::RestoreState::CONFIRMING) {
-    if (step.has_reconcile()) return ReconcileRestore(step.reconcile(), txn);
+    if (step.has_reconcile()) return ReconcileRestore(step.reconcile(), command.time(), txn);
     if (step.has_finish()) return FinishRestore(command, txn);
   }
   return Status(ErrorCode::kNotFound, "no restore is being confirmed");

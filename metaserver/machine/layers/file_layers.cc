@@ -265,6 +265,7 @@ Status FreezeTopLayer(v1::InodeRecord& file, MetadataTransaction& txn) {
 Result<bool> HasWriter(const ReadView& view, InodeId file) {
   ASSIGN_OR_RETURN(const auto writers, LoadRow<v1::ExtendRecord>(view, schema::ExtendKey(file)));
   if (!writers) return false;
+  if (writers->recovering_session() != 0) return true;
   for (const uint64_t session : writers->sessions()) {
     ASSIGN_OR_RETURN(const auto row, view.Get(schema::SessionKey(SessionId(session))));
     if (row) return true;

@@ -41,6 +41,10 @@ enum class MetaBug {
   kJobKeepsSnapshot,
   kCollectorIgnoresFailure,
   kMergeRemovesCutChunks,
+  kCutsSyncedAppends,        // Rule L5.
+  kRecoversTruncatedAppend,  // Rule L5.
+  kLeaseEndsBeforeRecovery,  // Rule L5.
+  kRecoversBeforeFence,      // Rule L5.
 };
 
 #ifdef CAIRN_SEEDED_BUGS

@@ -50,7 +50,7 @@ Result<UsedInodes> FindUsedInodes(const MetadataTransaction& txn) {
     return txn.Get(schema::SessionKey(SessionId(session))).value_or(std::nullopt).has_value();
   };
   const auto add_written = [&](std::string_view key, const v1::ExtendRecord& writers) {
-    if (std::ranges::any_of(writers.sessions(), is_alive)) {
+    if (writers.recovering_session() != 0 || std::ranges::any_of(writers.sessions(), is_alive)) {
       used.written.emplace_back(schema::KeyNumber(key.substr(1)));
     }
   };

@@ -146,7 +146,8 @@ v1::LifeRecord LifeAt(const PathPlace& place) {
 
 void AddSmallContents(const v1::InodeRecord& file, const v1::Caller& caller,
                       v1::StepResult& result) {
-  const bool is_small = file.file().inline_data().size() == file.attributes().size();
+  const bool is_small = file.file().inline_data().size() == file.attributes().size() &&
+                        file.attributes().size() <= kMaxInlineBytes;
   if (is_small && CheckAccess(file.attributes(), caller, kMayRead).ok()) {
     result.set_data(file.file().inline_data());
   }

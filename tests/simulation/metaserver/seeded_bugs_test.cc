@@ -55,6 +55,10 @@ const SeededBug kSeededBugs[] = {
     {"ThawsEarly", MetaBug::kThawsEarly, kFreezes, "rule "},
     {"AgeFromLeadersWord", MetaBug::kAgeFromLeadersWord, kFreezes, "rule "},
     {"AlwaysQuiet", MetaBug::kAlwaysQuiet, kFreezes, "rule "},
+    {"CutsSyncedAppends", MetaBug::kCutsSyncedAppends, kAppends, "rule L5"},
+    {"RecoversTruncatedAppend", MetaBug::kRecoversTruncatedAppend, kAppends, "rule L5"},
+    {"LeaseEndsBeforeRecovery", MetaBug::kLeaseEndsBeforeRecovery, kAppends, "rule L5"},
+    {"RecoversBeforeFence", MetaBug::kRecoversBeforeFence, kAppends, "rule L5"},
 };
 INSTANTIATE_TEST_SUITE_P(All, MetaBugTest, ::testing::ValuesIn(kSeededBugs),
                          [](const auto& bug) { return std::string(bug.param.name); });

@@ -16,6 +16,7 @@ std::vector<void (*)(World&)> ChooseWorkloads(uint64_t seed, Random& random) {
   for (const auto workload : {RunLocks, RunSwaps, RunMounts, RunExpiry, RunQueue, RunFreezes}) {
     if (random.Chance(100) || seed % kAllWorkloadsEvery == 0) chosen.push_back(workload);
   }
+  if (seed % kAllWorkloadsEvery == 0) chosen.push_back(RunAppends);
   return chosen;
 }
 

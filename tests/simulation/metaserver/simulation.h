@@ -16,6 +16,7 @@ inline constexpr Focus kSwaps{RunSwaps, 60s};
 inline constexpr Focus kMounts{RunMounts, 90s};
 inline constexpr Focus kExpiry{RunExpiry, 150s};
 inline constexpr Focus kQueue{RunQueue, 70s};
+inline constexpr Focus kAppends{RunAppends, 90s};
 inline constexpr Focus kFreezes{RunFreezes, 2h};  // It ends after 50 rounds.
 
 // Runs on the calling thread. Several threads may each run one.

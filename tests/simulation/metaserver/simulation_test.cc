@@ -112,6 +112,14 @@ TEST(FocusedSimulation, RulesT5AndT6EachJobHasOneResultOrIsADeadLetter) {
   ExpectSound(kQueue, {{"results", 300}, {"dead letters", 50}});
 }
 
+TEST(FocusedSimulation, RuleL5NoSyncedAppendIsLostOrHidden) {
+  ExpectSound(kAppends, {{"deferred appends", 1000},
+                         {"appends after an eviction", 1},
+                         {"recovered appends", 20},
+                         {"log sizes", 100},
+                         {"log snapshots", 20}});
+}
+
 TEST(FocusedSimulation, RulesF1ToF4NoReaderSeesAnOldByteInAThousandRounds) {
   ExpectSound(kFreezes, {{"rounds", 1000},
                          {"uses of a promise", 1000},

@@ -68,6 +68,15 @@ bool ModelDisks::Write(const v1::TokenClaims& token, const v1::FileMap& file, ui
   return true;
 }
 
+void ModelDisks::RecordAppend(const v1::TokenClaims& token, const v1::AppendRecord& record) {
+  const auto index = static_cast<uint32_t>((record.size() - 1) / kModelChunkSize);
+  chunks_.at({TopOfToken(token), index}).append = record;
+}
+
+v1::AppendRecord ModelDisks::AppendOf(ChunkId id) const {
+  return chunks_.contains(id) ? chunks_.at(id).append : v1::AppendRecord();
+}
+
 void ModelDisks::Trim(InodeId layer, const ChunkRuns& runs, uint64_t generation, const Cuts& cuts) {
   for (auto at = chunks_.lower_bound({layer, 0});
        at != chunks_.end() && at->first.inode == layer;) {

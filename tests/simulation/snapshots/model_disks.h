@@ -26,6 +26,9 @@ class ModelDisks {
                              uint64_t size) const;
   bool Write(const v1::TokenClaims& token, const v1::FileMap& file, uint64_t offset,
              uint32_t value);
+  // REQUIRES: the append has just been written with this token.
+  void RecordAppend(const v1::TokenClaims& token, const v1::AppendRecord& record);
+  v1::AppendRecord AppendOf(ChunkId id) const;
 
   void Trim(InodeId layer, const ChunkRuns& runs, uint64_t generation, const Cuts& cuts);
   void Remove(InodeId layer, const ChunkRuns& runs);
@@ -44,6 +47,7 @@ class ModelDisks {
   struct Chunk {
     uint64_t stamp = 0;
     Blocks blocks;
+    v1::AppendRecord append{};
   };
   static Chunk AfterCuts(Chunk chunk, uint64_t generation, const Cuts& cuts);
   // Adds the blocks that `shown` lacks. Returns false if the chunk is of a later generation.

@@ -29,8 +29,8 @@ TEST(MetaserverCoreTest, ExpiresASilentSessionWithoutThreadsOrRealTime) {
   const auto state = OpenReplicatedState(MakeMemoryHome(), open, clock).value();
   DiskReserve reserve([] { return DiskSpace(); });
   UnreachableDisks disks;
-  MetaserverCore core(
-      {*state, tasks, reserve, disks, nullptr, nullptr, [] { return ServerId(1); }, 1u << 30});
+  MetaserverCore core({*state, tasks, reserve, disks, nullptr, nullptr, nullptr,
+                       [] { return ServerId(1); }, 1u << 30});
   EXPECT_EQ(state->ProposeAndWait(FoundingOf({})).value().code(), 0u);
   v1::Command command;
   command.mutable_open_session()->set_client_id("mount");

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "common/cluster_version.h"
+#include "namespace/limits.h"
 #include "tests/common/require.h"
 #include "tests/metaserver/api/metadata/service_test.h"
 
@@ -174,6 +175,69 @@ TEST_F(MetadataExtendTest, RuleM8ARepeatedRequestGetsNoRangeThatItsRowDoesNotSho
   AnswerRecalls(b_);
   EXPECT_FALSE(ReplyTo(again).has_range());
   EXPECT_FALSE(leases_->Shares(SessionId(b_), InodeId(inode_)));
+}
+
+class InlineCommitTest : public MetadataExtendTest {
+ protected:
+  v1::CommitWritesRequest BatchOf(const std::vector<uint64_t>& inodes, size_t bytes = 10) {
+    v1::CommitWritesRequest request;
+    *request.mutable_id() = NextId(a_);
+    for (const uint64_t inode : inodes) {
+      v1::CommitWriteRequest& commit = *request.add_commits();
+      commit.set_inode(inode);
+      commit.set_inline_data(std::string(bytes, 'x'));
+      commit.set_end(bytes);
+      commit.set_last(true);
+    }
+    return request;
+  }
+  Code CommitBatch(const v1::CommitWritesRequest& request) {
+    return CodeOf(Ask<v1::CommitWritesResponse>(v1::METADATA_COMMIT_WRITES, request));
+  }
+  uint64_t SizeOf(uint64_t inode) {
+    return ValueOf(LoadInode(*state_->View(), InodeId(inode))).attributes().size();
+  }
+  bool MayInlineJournals() {
+    v1::ListenRequest request;
+    request.set_session(a_);
+    return ValueOf(Ask<v1::ListenResponse>(v1::METADATA_LISTEN, request)).may_inline_journals();
+  }
+
+  const uint64_t second_ = Create("second", a_).attributes().inode();
+};
+
+TEST_F(InlineCommitTest, RuleM3ABatchIsOneEntryAndItsRetrySucceeds) {
+  const v1::CommitWritesRequest batch = BatchOf({inode_, second_});
+  const size_t before = entries_.size();
+  EXPECT_EQ(CommitBatch(batch), Code::kOk);
+  EXPECT_EQ(entries_.size(), before + 1);
+  EXPECT_EQ(SizeOf(inode_) + SizeOf(second_), 20u);
+  EXPECT_EQ(CommitBatch(batch), Code::kOk);
+}
+
+TEST_F(InlineCommitTest, ABatchWithOneBadCommitChangesNothing) {
+  v1::CommitWritesRequest batch = BatchOf({inode_, second_});
+  batch.mutable_commits(1)->set_inline_version(99);
+  EXPECT_EQ(CommitBatch(batch), Code::kStaleGeneration);
+  EXPECT_EQ(CommitBatch(BatchOf({inode_, kRootInode.value})), Code::kWouldBlock);
+  EXPECT_EQ(CommitBatch(BatchOf(std::vector(kMaxBatchedCommits + 1, inode_))), Code::kTooLarge);
+  EXPECT_EQ(CommitBatch(BatchOf({inode_}, kMaxInlineJournalBytes + 1)), Code::kTooLarge);
+  EXPECT_EQ(SizeOf(inode_), 0u);
+}
+
+TEST_F(InlineCommitTest, RuleL6AnOlderMountGetsNoInlineJournal) {
+  ASSERT_EQ(CommitBatch(BatchOf({second_}, kMaxInlineBytes + 1)), Code::kOk);
+  EXPECT_TRUE(MayInlineJournals());
+  peer_.hello.set_role(v1::ROLE_CLIENT);
+  const uint64_t older = Mount("older");
+  EXPECT_FALSE(MayInlineJournals());
+
+  const v1::EntryResponse found = ValueOf(Lookup("second"));
+  EXPECT_EQ(found.attributes().size(), kMaxInlineBytes + 1);
+  EXPECT_FALSE(found.file().has_layout());
+  EXPECT_EQ(CodeOf(Open(second_, older, O_RDONLY)), Code::kNotSupported);
+  peer_.hello.set_features(v1::FEATURE_INLINE_JOURNALS);
+  EXPECT_EQ(ValueOf(Open(second_, b_, O_RDONLY)).file().inline_data().size(), kMaxInlineBytes + 1);
 }
 
 }  // namespace

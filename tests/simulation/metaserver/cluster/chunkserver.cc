@@ -53,6 +53,7 @@ void ModelChunkserver::SendHeartbeat() {
   disks.era = std::max(disks.era, reply->era());
   heartbeat_.set_passed_era(disks.era);
   heartbeat_.set_synced_era(std::max(heartbeat_.synced_era(), reply->sync_era()));
+  for (const v1::Fence& fence : reply->fences()) fenced_.insert(fence.session());
   heartbeat_.set_fences_known(reply->last_fence());
   heartbeat_.set_fences_finished(reply->last_fence());
   for (const v1::TokenKey& key : reply->token_keys()) heartbeat_.set_token_key_known(key.id());
@@ -98,6 +99,14 @@ Status ModelChunkserver::Remove(const v1::RemoveChunksRequest& request) {
     world_.Count(request.whole() ? "removed chunks" : "trimmed chunks");
   }
   return OkStatus();
+}
+
+Result<v1::MapChunkResponse> ModelChunkserver::FetchAppend(const v1::MapChunkRequest& request) {
+  RETURN_IF_ERROR(CheckAvailable());
+  v1::MapChunkResponse response;
+  *response.mutable_append() =
+      disks.AppendOf({InodeId(request.chunk().inode()), request.chunk().index()});
+  return response;
 }
 
 Result<v1::FoldChunksResponse> ModelChunkserver::Merge(const v1::FoldChunksRequest& request) {

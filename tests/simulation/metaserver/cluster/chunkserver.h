@@ -2,6 +2,8 @@
 // simulated in tests/simulation/chunks.
 #pragma once
 
+#include <set>
+
 #include "cairn/v1/chunk.pb.h"
 #include "cairn/v1/cluster.pb.h"
 #include "tests/simulation/metaserver/cluster/environment.h"
@@ -20,7 +22,9 @@ class ModelChunkserver {
   void Prompt();
   Status Remove(const v1::RemoveChunksRequest& request);
   Result<v1::FoldChunksResponse> Merge(const v1::FoldChunksRequest& request);
+  Result<v1::MapChunkResponse> FetchAppend(const v1::MapChunkRequest& request);
   bool HasLease() const;
+  bool IsFenced(uint64_t session) const { return fenced_.contains(session); }
 
   ModelDisks disks;
   BootTime offline_until;
@@ -31,6 +35,7 @@ class ModelChunkserver {
 
   World& world_;
   v1::HeartbeatRequest heartbeat_;
+  std::set<uint64_t> fenced_;
   BootTime lease_ends_;
   bool is_prompted_ = false;
 };

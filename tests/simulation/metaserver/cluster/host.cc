@@ -75,13 +75,17 @@ Status Host::OpenState() {
 }
 
 void Host::AssembleCore() {
-  const MergeCall merge = [this](const auto&, const auto& request, Deadline, DiskReply done) {
+  const MergeCall merge = [this](const auto&, const auto& request, Deadline, auto done) {
     CallDisk([this, request] { return world_.chunkserver().Merge(request); }, std::move(done));
+  };
+  const FetchAppendCall fetch = [this](const auto&, const auto& request, Deadline, auto done) {
+    CallDisk([this, request] { return world_.chunkserver().FetchAppend(request); },
+             std::move(done));
   };
   const auto prompt = [this](const auto&, Deadline) { world_.chunkserver().Prompt(); };
   MetaserverCore& core =
       process_->core.emplace(CoreParts{*process_->state, process_->tasks, process_->reserve, *this,
-                                       merge, prompt, [this] { return id_; }, 1u << 30});
+                                       merge, fetch, prompt, [this] { return id_; }, 1u << 30});
   RegisterClusterService(
       core.handlers, core.membership, core.activation,
       [] { return std::vector<v1::MetaserverMember>(); }, core.self);
@@ -162,11 +166,12 @@ void Host::Send(raft::Message message) {
   });
 }
 
-void Host::CallDisk(const std::function<Result<v1::FoldChunksResponse>()>& work, DiskReply done) {
+template <typename Work, typename Done>
+void Host::CallDisk(const Work& work, Done done) {
   ++process_->active_calls;
   world_.fibers().Start(domain_, [this, work, done = std::move(done)] {
     const auto reply =
-        std::make_shared<Result<v1::FoldChunksResponse>>(Fail(ErrorCode::kUnavailable, "no reply"));
+        std::make_shared<decltype(work())>(Fail(ErrorCode::kUnavailable, "no reply"));
     // A late request takes effect although its sender has given up.
     const auto delay = world_.DrawDelay(world_.random(), 15ms);
     if (delay && is_up_) world_.After(*delay, [reply, work] { *reply = work(); });

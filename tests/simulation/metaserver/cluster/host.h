@@ -49,13 +49,12 @@ class Host final : private RaftTransport, private ChunkRemover {
   BootTime mute_until;
 
  private:
-  using DiskReply = std::function<void(Result<v1::FoldChunksResponse>)>;
-
   Status OpenState();
   void AssembleCore();
   void AskLeader(const Freshness::Done& done);
   void Transmit(Host& to, const std::function<void(HostProcess&)>& arrival);
-  void CallDisk(const std::function<Result<v1::FoldChunksResponse>()>& work, DiskReply done);
+  template <typename Work, typename Done>
+  void CallDisk(const Work& work, Done done);
 
   void SetMembers(const raft::Membership&) override {}
   void Send(raft::Message message) override;

@@ -189,6 +189,7 @@ void World::NoteState(std::shared_ptr<const ReadView> view) {
 }
 
 void World::NoteCommand(const v1::Command& command, const v1::Outcome& outcome) {
+  if (command.has_recover_appends() && outcome.changed()) Count("recovered appends");
   Trace([&] {
     return fmt::format("term {} applies {} -> {}", term_, command.ShortDebugString(),
                        outcome.ShortDebugString());

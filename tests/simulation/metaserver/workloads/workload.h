@@ -16,6 +16,7 @@ void RunMounts(World& world);
 void RunExpiry(World& world);
 void RunQueue(World& world);
 void RunFreezes(World& world);
+void RunAppends(World& world);
 
 // The clients and invariants of one workload. No fault happens before Join().
 class Workload {
