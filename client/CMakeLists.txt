@@ -19,6 +19,7 @@ cairn_library(cairn_client
           write/buffer_admission.cc write/write_rounds.cc
           write/stored_bytes.cc write/write_budget.cc write/write_buffer.cc write/write_intent.cc metadata/delegation.cc
           write/range_lease.cc write/file_writer_flush.cc write/file_writer_state.cc
+          write/commit_batcher.cc write/file_writer_commit.cc write/synced_appends.cc inline_journals.cc
           chunks/kept_writes.cc metadata/known_names.cc metadata/loss_log.cc unsynced_files.cc write_back.cc
           held_jobs.cc incomplete_files.cc interrupted_jobs.cc moved_files.cc power_loss_check.cc
           selective_sync.cc server_observer.cc sync_without_open.cc

@@ -361,7 +361,7 @@ void FileOperations::BeforeSessionLoss(SessionId session) {
   const Status dropped(ErrorCode::kIoError, "buffered writes were lost with the session");
   bool loses_writes = false;
   for (const std::shared_ptr<FileWriter>& file : mount_.files.Dirty()) {
-    if (file->session() != session) continue;
+    if (file->session() != session || !file->HasVolatileWrites()) continue;
     loses_writes = true;
     file->OnBufferDropped(v1::MountLoss::CAUSE_SESSION_LOST, dropped);
   }
@@ -450,20 +450,23 @@ Status FileOperations::Flush(FileHandle& handle) {
 
 Status FileOperations::Fsync(FileHandle& handle, SyncScope scope) {
   FileWriter& writer = handle.writer();
+  const uint64_t newest = writer.WriteCount();
   const Result<uint64_t> to_commit = writer.StoreForSync(scope);
   if (!to_commit.has_value()) return LossOr(handle, to_commit.error());
   mount_.metadata.delegation().StartSync(handle.inode);
   const Status synced = writer.Sync();  // The commit is in flight meanwhile.
   Status committed = writer.AwaitCommitted(*to_commit);
   if (committed.ok()) committed = names_.SyncChanges(handle.inode, handle.session);
-  return LossOr(handle, committed.ok() ? synced : committed);
+  RETURN_IF_ERROR(LossOr(handle, committed.ok() ? synced : committed));
+  writer.OnFsynced(newest);
+  return OkStatus();
 }
 
 void FileOperations::Release(FileHandle& handle) {
   handle.file().reader().Release(handle.readahead());
   const bool is_reader = (handle.flags & O_ACCMODE) == O_RDONLY;
   is_reader ? handle.writer().RemoveReader() : handle.writer().RemoveHandle();
-  handle.writer().StartFlush();
+  mount_.commits.Flush(handle.writer());
 }
 
 }  // namespace cairn::client

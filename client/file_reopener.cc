@@ -157,7 +157,7 @@ Status FileReopener::CheckMayReturn(const Descriptor& descriptor) const {
     return CannotReturn("the mount was evicted while it was still responsive");
   if (history.had_lock_of_file) return CannotReturn("a lock on the file was lost");
   // A loss is recorded before its file becomes clean, so this order misses none.
-  if (!handle.writer().IsClean() || handle.HasLostWrites()) {
+  if (handle.writer().HasVolatileWrites() || handle.HasLostWrites()) {
     return CannotReturn("writes to the file were lost");
   }
   if (MayWrite(handle) && history.had_any_lock) {

@@ -13,6 +13,7 @@
 #include "client/chunks/token_renewal.h"
 #include "client/file_operations.h"
 #include "client/file_reopener.h"
+#include "client/inline_journals.h"
 #include "client/inode_pins.h"
 #include "client/interrupted_jobs.h"
 #include "client/locks/lock_manager.h"
@@ -76,6 +77,7 @@ ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& t
                                  ChunkClient* chunks) {
   ChannelOptions channel;
   channel.hello.set_role(v1::ROLE_CLIENT);
+  channel.hello.set_features(v1::FEATURE_INLINE_JOURNALS);
   channel.hello.set_min_version(1);
   channel.hello.set_max_version(1);
   channel.hello.set_cluster_id(options.cluster_id);
@@ -161,18 +163,23 @@ class Mount final : public MountedFileSystem {
   }
   Result<Entry> Link(const Identity& who, InodeId inode, InodeId new_parent,
                      std::string_view new_name) override {
+    commits_.SendNow();
     RETURN_IF_ERROR(
         selective_.SyncBeforeNaming(new_parent, new_name, [&] { return GetAttributes(inode); }));
     return Noted(new_parent, new_name, metadata_operations_.Link(who, inode, new_parent, new_name));
   }
   Status Unlink(const Identity& who, InodeId parent, std::string_view name) override {
-    return metadata_operations_.Unlink(who, parent, name);
+    commits_.SendNow();
+    RETURN_IF_ERROR(metadata_operations_.Unlink(who, parent, name));
+    journals_.OnUnlinked(parent, name);
+    return OkStatus();
   }
   Status RemoveDirectory(const Identity& who, InodeId parent, std::string_view name) override {
     return metadata_operations_.RemoveDirectory(who, parent, name);
   }
   Status Rename(const Identity& who, InodeId parent, std::string_view name, InodeId new_parent,
                 std::string_view new_name, uint32_t flags) override {
+    commits_.SendNow();
     const bool exchanges = (flags & RENAME_EXCHANGE) != 0;
     const auto source = [&] { return Lookup(who, parent, name); };
     const auto target = [&] { return Lookup(who, new_parent, new_name); };
@@ -232,6 +239,7 @@ class Mount final : public MountedFileSystem {
                         int flags) override {
     Result<Opened> opened = file_operations_.Create(who, parent, name, mode, flags);
     if (opened) NoteName(parent, name, opened->entry.attributes);
+    if (opened) journals_.OnCreated(who, parent, name, FileHandle::Of(opened->file).writer());
     return Added(who, std::move(opened));
   }
   Result<Opened> CreateUnnamed(const Identity& who, InodeId directory, uint32_t mode,
@@ -534,11 +542,12 @@ class Mount final : public MountedFileSystem {
   const ReadContext read_context_{&chunks_, options_.buffers.read_ahead_bytes, options_.timeout};
   UnsyncedFiles unsynced_{&session_, [this](size_t files) { write_back_.OnFileAdded(files); }};
   FileTable files_{write_context_, read_context_, &session_, &cache_, &unsynced_, limits_};
+  CommitBatcher commits_{metadata_, pool_, options_.buffers.batch_delay};
   RecallHandler recalls_{&cache_, RecallHooks()};
   EventListener events_;
 
   const MountParts parts_{options_,      session_,   metadata_, cache_, kernel_,
-                          access_times_, near_full_, chunks_,   files_};
+                          access_times_, near_full_, chunks_,   files_, commits_};
   MetadataOperations metadata_operations_{parts_};
   DirectoryReadahead readahead_{read_context_, limits_.listing_bytes,
                                 std::bind_front(&Mount::FindPrefetchTarget, this)};
@@ -551,6 +560,7 @@ class Mount final : public MountedFileSystem {
   SelectiveSync selective_{parts_, *this, unsynced_, write_back_, incomplete_, map_, power_, held_};
   InterruptedJobs interrupted_{parts_, write_back_, incomplete_};
   MappedHoles mapped_holes_{parts_, pool_};
+  InlineJournals journals_{parts_, file_operations_, pool_};
   FileReopener reopener_{parts_, file_operations_, locks_};
   Transactions transactions_{leader_, session_, pool_, command_timeout_,
                              std::bind_front(&InterruptedJobs::HoldsJob, &interrupted_)};
@@ -873,7 +883,8 @@ void Mount::EndSession() {
   const Status dropped(ErrorCode::kIoError,
                        "the mount shut down before the servers acknowledged the writes");
   for (const std::shared_ptr<FileWriter>& file : files_.Dirty()) {
-    if (file->NeedsSync()) file->OnBufferDropped(v1::MountLoss::CAUSE_UNMOUNTED, dropped);
+    if (file->NeedsSync() && file->HasVolatileWrites())
+      file->OnBufferDropped(v1::MountLoss::CAUSE_UNMOUNTED, dropped);
   }
   power_.Stop();
   incomplete_.Stop();

@@ -6,6 +6,7 @@
 #include "client/file_table.h"
 #include "client/metadata/access_times.h"
 #include "client/metadata/near_full.h"
+#include "client/write/commit_batcher.h"
 
 namespace cairn::client {
 
@@ -19,6 +20,7 @@ struct MountParts {
   NearFull& near_full;
   ChunkClient& chunks;
   FileTable& files;
+  CommitBatcher& commits;
 
   Status CheckWritable() const {
     if (options.read_only) return Status(ErrorCode::kReadOnly, "the mount is read-only");

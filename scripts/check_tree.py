@@ -276,6 +276,7 @@ COVERED_BY = {
     "client/metadata/conversions.cc": "tests/client/file_system_test.cc",
     "client/metadata/call_requests.cc": "tests/fuzz/mount_ioctl_fuzz.cc",
     "client/metadata/event_listener.cc": "tests/client/cache/leases_test.cc",
+    "client/write/file_writer_commit.cc": "tests/client/write/commit_test.cc",
     "client/write/file_writer_flush.cc": "tests/client/write/flush_test.cc",
     "client/write/file_writer_promotion.cc": "tests/client/write/small_files_test.cc",
     "client/write/file_writer_state.cc": "tests/client/write/file_writer_test.cc",
@@ -285,6 +286,11 @@ COVERED_BY = {
     "health/metaserver_view.cc": "tests/cli/metaservers/group_view_test.cc",
     "metaserver/api/backup/disk_inventory.cc": "tests/metaserver/api/backup/backup_service_test.cc",
     "metaserver/api/backup/restored_layer.cc": "tests/cluster/snapshots/layers_test.py",
+    "metaserver/leader/expiry/append_recovery.cc": "tests/cluster/recovery/synced_appends_test.py",
+    "metaserver/machine/cluster/commit_writes.cc":
+        "tests/metaserver/api/metadata/write_handlers_test.cc",
+    "metaserver/machine/cluster/recover_appends.cc":
+        "tests/metaserver/leader/expiry/recovering_files_test.cc",
     "metaserver/leader/reclaim/fold_round.cc":
         "tests/metaserver/leader/reclaim/layer_collector_test.cc",
     "metaserver/leader/reclaim/freeze_queue.cc":

@@ -38,7 +38,7 @@ CLIENT_SUBSYSTEMS: dict[str, tuple[list[str], list[str]]] = {
     "locks": (["metadata"], ["lock_manager"]),
     "chunks": (["local_read", "metadata"], ["chunk_client", "own_host", "token_renewal"]),
     "write": (["cache", "chunks", "metadata"],
-              ["file_contents", "file_writer", "readable_file", "stored_bytes"]),
+              ["commit_batcher", "file_contents", "file_writer", "readable_file", "stored_bytes"]),
     "read": (["chunks", "write"],
              ["directory_readahead", "file_reader", "hole_finder", "immutable_file"]),
     "unleased": (["cache", "chunks", "metadata", "read", "write"],

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/hash.h"
+#include "namespace/runs.h"
 #include "namespace/times.h"
 
 namespace cairn::client {
@@ -106,7 +107,7 @@ void MetadataCache::Put(uint64_t ticket, const v1::EntryResponse& entry, ReplyTo
   if (entry.has_file() && !knows_more) {
     // Without a token the next open asks the leader, and gets the contents then.
     const bool omits = cached.token().empty() && !entry.file().inline_data().empty();
-    *cached.mutable_file() = omits ? v1::FileMap::default_instance() : entry.file();
+    *cached.mutable_file() = omits ? MapWithoutInlineData(entry.file()) : entry.file();
   } else if (entry.attributes().version() > node->version + 1) {
     cached.clear_file();
   }
@@ -122,7 +123,7 @@ void MetadataCache::Put(uint64_t ticket, const v1::Witness& witness, ReplyTo sou
   // More may have changed than the name that this reply reports.
   if (witness.attributes().version() > node->version + 1) cached.clear_file();
   if (witness.attributes().version() != node->version && !cached.file().inline_data().empty()) {
-    cached.mutable_file()->Clear();
+    *cached.mutable_file() = MapWithoutInlineData(cached.file());
   }
   *cached.mutable_attributes() = witness.attributes();
   Store(*node, cached);

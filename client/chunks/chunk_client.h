@@ -38,7 +38,12 @@ struct ChunkWrite {
   uint64_t source_offset = 0;
   // If the file was cut after this generation, the write fails with kStaleGeneration.
   std::optional<uint64_t> only_generation{};
-  bool sync = false;  // The servers are asked to sync it before they reply.
+  struct Durability {
+    bool sync = false;  // The servers are asked to sync it before they reply.
+    // They are asked to record its end and this time as the file's size and mtime (rule L5).
+    std::optional<WallTime> append_time{};
+  };
+  Durability durability{};
   // A program was told that the bytes are written, so they are sent until their servers return.
   // The deadline then only limits other failures, and begins anew after each such try.
   // Mapped pages may also wait for space, because their program cannot be told of a full disk.
@@ -59,6 +64,7 @@ struct WriteAck {
   // Nothing was written: the file was cut, and the bytes now lie past its size (rule L5).
   bool needs_reservation = false;
   ChunkVersion version{};  // It dates `present_blocks`. A server of release 0.2 does not tell it.
+  std::optional<WallTime> append_time{};  // Set if the servers have recorded the append.
 };
 
 struct UnverifiedBlocks {

@@ -4,6 +4,7 @@
 
 #include "client/chunks/chunk_client.h"
 #include "client/chunks/token_renewal.h"
+#include "client/metadata/conversions.h"
 #include "client/window.h"
 #include "common/backoff.h"
 #include "common/retry.h"
@@ -39,7 +40,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     request_.set_sequence(client->next_sequence_++);
     SetSending(true);
     request_.set_fill(write_.fill);
-    request_.set_sync(write_.sync);
+    request_.set_sync(write_.durability.sync);
     request_.set_is_mapped(write_.keep == ChunkWrite::Keep::kMappedPages);
     if (write_.data.empty()) request_.set_length(static_cast<uint32_t>(write_.length));
   }
@@ -117,9 +118,17 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
                         write_.chunk_made_in == request_.chunk().generation();
     request_.set_must_exist(exists || write_.is_shared);
     request_.set_may_create(!exists);
+    if (const std::optional<WallTime>& time = write_.durability.append_time) {
+      v1::AppendRecord& append = *request_.mutable_append();
+      append.set_session(request_.chunk().session());
+      append.set_generation(request_.chunk().generation());
+      append.set_size(write_.offset + write_.length);
+      *append.mutable_modify_time() = ToTime(*time);
+    }
     request_.set_mount_rate_kib(scheduler_.RateToReport());
     // On a slow link a stream consists of small frames, which must not delay reads and syncs.
-    const bool streams = write_.data.size() >= SendWindow::kChainedFrameBytes && !write_.sync &&
+    const bool streams = write_.data.size() >= SendWindow::kChainedFrameBytes &&
+                         !write_.durability.sync &&
                          client_->map_->GetDistance(target.route.server) != Distance::kOwnHost;
     const std::shared_ptr<Channel> channel =
         client_->ChannelTo(target.route, streams ? Traffic::kBulk : TrafficOf(write_.data.size()));
@@ -237,11 +246,14 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
 
   void Finish(const v1::WriteChunkResponse& response) {
     const v1::ChunkAddress& chunk = request_.chunk();
+    const bool is_recorded = request_.has_append() && response.append().SerializeAsString() ==
+                                                          request_.append().SerializeAsString();
     End(OkStatus(), {.generation = chunk.generation(),
                      .epoch = Epoch(chunk.epoch()),
                      .present_blocks = response.present_blocks(),
                      .synced = response.synced(),
-                     .version = {Epoch(response.version_epoch()), response.version_counter()}});
+                     .version = {Epoch(response.version_epoch()), response.version_counter()},
+                     .append_time = is_recorded ? write_.durability.append_time : std::nullopt});
   }
 
   // Either the file was truncated meanwhile, or every copy is gone. Only the leader can tell.

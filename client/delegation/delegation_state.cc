@@ -36,7 +36,7 @@ constexpr Duration kDirectRequestPatience = std::chrono::milliseconds(20);
 
 bool ChangesNameOrAttributes(const v1::Command& command) {
   return !command.has_commit_write() && !command.has_extend() && !command.has_open_truncate() &&
-         !command.has_lock();
+         !command.has_lock() && !command.has_commit_writes();
 }
 
 }  // namespace
@@ -231,6 +231,7 @@ uint64_t DelegationState::BeginDirect(const v1::Command& command) {
   }
   Drop(targets.inode);
   Drop(targets.closed);
+  for (const auto& commit : command.commit_writes().commits()) Drop(InodeId(commit.inode()));
   if (command.has_clone_file()) {
     Drop(InodeId(command.clone_file().request().inode()));
     Drop(InodeId(command.clone_file().request().source()));

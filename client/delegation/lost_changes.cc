@@ -57,7 +57,8 @@ LostChanges DescribeLoss(const std::vector<v1::QueuedChange>& changes, const Del
     v1::Command command;
     if (change.command().empty() || !command.ParseFromString(change.command())) continue;
     // The end of the session does what these would have done, and an access time may be lost.
-    if (command.has_end_extend() || command.has_release_orphan() || OnlyUsesFile(command)) {
+    if (command.has_end_extend() || command.has_release_orphan() || OnlyUsesFile(command) ||
+        command.commit_write().is_recoverable()) {
       continue;
     }
     const CommandTargets targets = TargetsOf(command);

@@ -127,6 +127,7 @@ void EventListener::OnReply(const Sent& sent, const Result<RawReply>& reply) {
   session_->allowances().Hear(sent.session, response->quotas());
   session_->delegation().OnListenReply(sent.session, response->may_delegate());
   session_->OnLeaderFeatures(response->cluster_version(), response->may_open_under_lease());
+  session_->set_may_inline_journals(response->may_inline_journals());
   leases_->lapses().OnReply(sent.at, response->term());
   DispatchEvents(*response);  // Recalls must take effect before expired leases become valid again.
   bool missed = false;

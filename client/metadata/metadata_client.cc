@@ -49,6 +49,27 @@ Result<v1::LockResponse> MetadataClient::Lock(v1::LockRequest& request, SessionI
   return reply.Parse<v1::LockResponse>();
 }
 
+Result<v1::CommitWritesResponse> MetadataClient::CommitWrites(v1::CommitWritesRequest request,
+                                                              SessionId bound) {
+  const uint64_t asked = leases_->Ticket();
+  const Deadline deadline = Deadline::After(timeout_);
+  v1::Command command;
+  *command.mutable_commit_writes() = request;
+  // No delegation answers it, but it must follow the queued changes (rule L11).
+  ASSIGN_OR_RETURN(const Delegation::Route route, FindRoute(std::move(command), bound, deadline));
+  ASSIGN_OR_RETURN(const RawReply reply, Run(v1::METADATA_COMMIT_WRITES, request,
+                                             *request.mutable_id(), bound, deadline));
+  ASSIGN_OR_RETURN(auto response, reply.Parse<v1::CommitWritesResponse>());
+  if (response.entries_size() != request.commits_size()) {
+    return Fail(ErrorCode::kInternal, "the reply has {} entries for {} commits",
+                response.entries_size(), request.commits_size());
+  }
+  for (const v1::EntryResponse& entry : response.entries()) {
+    if (entry.has_attributes()) LearnOwnChange(asked, v1::METADATA_COMMIT_WRITE, entry);
+  }
+  return response;
+}
+
 Result<uint64_t> MetadataClient::AwaitChangesOf(InodeId inode, Deadline deadline) {
   if (inode == InodeId()) return 0;
   return delegation().AwaitChangesOf(inode, deadline);
@@ -105,7 +126,8 @@ Result<RawReply> MetadataClient::Run(v1::Method method,
                                      v1::RequestId& id, SessionId bound, Deadline deadline) {
   Backoff backoff;
   // The requests of a flush are never held back, because other requests may be waiting for them.
-  const bool flushes = method == v1::METADATA_COMMIT_WRITE || method == v1::METADATA_EXTEND;
+  const bool flushes = method == v1::METADATA_COMMIT_WRITE ||
+                       method == v1::METADATA_COMMIT_WRITES || method == v1::METADATA_EXTEND;
   if (!flushes) (void)session_->numbers().AwaitRoom(deadline);
   HeldNumber number(session_->numbers(), id);
   bool repeated = false;

@@ -63,6 +63,9 @@ class MetadataClient {
   // Works like Change() for a lock. If the leader was asked, `request` has the id of the last try.
   Result<v1::LockResponse> Lock(v1::LockRequest& request, SessionId bound);
 
+  // Works like Change() for a batch of commits. The reply has an entry for each.
+  Result<v1::CommitWritesResponse> CommitWrites(v1::CommitWritesRequest request, SessionId bound);
+
   // Works like Change(), and also returns the session under which the change ran.
   template <typename Response, typename Request>
   Result<std::pair<Response, SessionId>> ChangeInAnySession(v1::Method method, Request request) {

@@ -107,6 +107,8 @@ class Session {
   bool AwaitsBacklog() const;
   uint32_t cluster_version() const { return cluster_version_; }
   bool may_open_under_lease() const { return may_open_under_lease_; }
+  bool may_inline_journals() const { return may_inline_journals_; }
+  void set_may_inline_journals(bool may) { may_inline_journals_ = may; }
 
   Delegation& delegation() const { return *delegation_; }
   OpenRegistry& opens() { return opens_; }
@@ -153,6 +155,7 @@ class Session {
   std::atomic<BootTime> awaits_backlog_until_{BootTime()};
   std::atomic<uint32_t> cluster_version_{0};
   std::atomic<bool> may_open_under_lease_{false};
+  std::atomic<bool> may_inline_journals_{false};
   OpenRegistry opens_;
   RequestNumbers numbers_;
   const SystemClock clock_;

@@ -71,10 +71,15 @@ void CommitPlanner::EndDirectWrite() {
   block_counts_.ForgetAll();
 }
 
-bool CommitPlanner::IsNeededForSync(SyncScope scope) const {
-  if (!contents_.OnlyOverwrites() || rounds_.has_direct_write() || !error_.ok()) return true;
+bool CommitPlanner::IsNeededForSync(SyncScope scope,
+                                    const std::optional<SyncedAppends::Record>& record) const {
+  if (!contents_.OnlyOverwrites(record ? record->size_bytes : 0) || rounds_.has_direct_write() ||
+      !error_.ok())
+    return true;
   if (scope == SyncScope::kData) return false;
-  return !IsOnlySlightlyOlder(FromTime(contents_.attributes().modify_time()), modify_time_);
+  const WallTime durable =
+      record ? record->modify_time : FromTime(contents_.attributes().modify_time());
+  return !IsOnlySlightlyOlder(durable, modify_time_);
 }
 
 v1::CommitWriteRequest CommitPlanner::Begin() {
@@ -144,7 +149,7 @@ void CommitPlanner::Overlay(bool is_shared, v1::Attributes& attributes) const {
 
 InodeTimes CommitPlanner::Times() const {
   InodeTimes times = TimesOf(contents_.attributes());
-  if (next_.set_modify_time) times.modify = modify_time_;
+  if (next_.set_modify_time || in_flight_.set_modify_time) times.modify = modify_time_;
   return times;
 }
 

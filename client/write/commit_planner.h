@@ -5,6 +5,7 @@
 
 #include "client/metadata/access_times.h"
 #include "client/write/file_contents.h"
+#include "client/write/synced_appends.h"
 #include "client/write/write_rounds.h"
 
 namespace cairn::client {
@@ -32,7 +33,9 @@ class CommitPlanner {
   bool MayBegin() const { return !contents_.commits().committing() && !paused(); }
   bool IsDue() const { return MayBegin() && rounds_.IsRoundComplete(); }
   // Returns false if the writes are durable in that scope as soon as their chunks are.
-  bool IsNeededForSync(SyncScope scope) const;
+  bool IsNeededForSync(SyncScope scope,
+                       const std::optional<SyncedAppends::Record>& record = std::nullopt) const;
+  WallTime modify_time() const { return modify_time_; }
   // Returns the request, without inode and token. Finish, Retry or RetryAfterError must follow.
   // REQUIRES: MayBegin().
   v1::CommitWriteRequest Begin();

@@ -69,8 +69,9 @@ uint64_t FileContents::Size() const {
   return std::max(attributes_.size(), UncommittedEnd());
 }
 
-bool FileContents::OnlyOverwrites() const {
-  if (UncommittedEnd() > attributes_.size() || HasInlineData()) return false;
+bool FileContents::OnlyOverwrites(uint64_t recorded_size) const {
+  if (UncommittedEnd() > std::max(attributes_.size(), recorded_size) || HasInlineData())
+    return false;
   const UncommittedWrites writes = commits_.Merged();
   RunSet chunks = committed_chunks_;
   chunks.AddAll(writes.runs);
@@ -78,19 +79,19 @@ bool FileContents::OnlyOverwrites() const {
 }
 
 uint64_t FileContents::AllocatedBytes() const {
-  if (FitsInline()) return Size() == 0 ? 0 : kBlockSize;
+  if (FitsInline()) return BlockEnd(Size());
   UncommittedWrites all = commits_.Merged();
   RunSet chunks = committed_chunks_;
   chunks.AddAll(all.runs);
   all.present.merge(PresentIn(map_));  // The uncommitted counts are newer and stay.
   uint64_t stored = StoredBytes(chunks, all.present, chunk_size(), Size());
-  if (HasInlineData()) stored += kBlockSize;
+  if (HasInlineData()) stored += InlineEnd();
   // Buffered bytes will take room, unless they overwrite others.
   return std::max(stored, std::min(BlockEnd(Size()), stored + buffer_.charge()));
 }
 
 uint64_t FileContents::NewBytesAtMost(uint64_t begin, uint64_t end) const {
-  if (!map_.inline_data().empty()) begin = std::max<uint64_t>(begin, kBlockSize);
+  begin = std::max(begin, BlockEnd(map_.inline_data().size()));
   uint64_t bytes = 0;
   for (uint64_t next = 0; begin < end; begin = next) {
     const uint32_t index = ChunkOf(begin);
@@ -134,7 +135,7 @@ std::vector<ReadPiece> FileContents::PlanRead(uint64_t begin, uint64_t end) {
 
 std::vector<WriteBuffer::Slice> FileContents::InlineSlices(uint64_t begin, uint64_t end) const {
   std::vector<WriteBuffer::Slice> slices;
-  if (begin >= kMaxInlineBytes || !HasInlineData()) return slices;
+  if (begin >= kMaxInlineJournalBytes || !HasInlineData()) return slices;
   const auto add = [&](uint64_t first, std::string_view bytes) {
     const uint64_t from = std::max(begin, first);
     const uint64_t to = std::min(end, first + bytes.size());
@@ -159,8 +160,12 @@ KnownExtents FileContents::ExtentsFrom(uint64_t offset) const {
   if (const auto buffered = buffer_.NextHeld(BlockStart(offset))) {
     known.buffered.emplace(BlockStart(buffered->first), BlockEnd(buffered->second));
   }
-  if (HasInlineData() && offset < kMaxInlineBytes) known.buffered.emplace(0, kMaxInlineBytes);
+  if (HasInlineData() && offset < InlineEnd()) known.buffered.emplace(0, InlineEnd());
   return known;
+}
+
+uint64_t FileContents::InlineEnd() const {
+  return BlockEnd(std::max(map_.inline_data().size(), commits_.Merged().small.end()));
 }
 
 bool FileContents::HasInlineData() const {
@@ -172,7 +177,7 @@ bool FileContents::FitsInline() const {
   // A file that was cut has or had chunks. One that was only made longer is a hole.
   const bool began_inline =
       map_.cuts().empty() && (attributes_.size() == 0 || !map_.inline_data().empty());
-  return began_inline && buffer_.in_flight() == 0 && Size() <= kMaxInlineBytes;
+  return began_inline && buffer_.in_flight() == 0 && Size() <= inline_limit_;
 }
 
 void FileContents::QueueBufferInline() {

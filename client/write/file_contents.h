@@ -66,8 +66,9 @@ class FileContents {
   uint64_t UncommittedEnd() const;
   uint64_t Size() const;
   // Returns whether the committed size and chunks already show the writes in the commit queue, and
-  // the size also the buffered ones. Their commit then changes only times and st_blocks.
-  bool OnlyOverwrites() const;
+  // the size also the buffered ones. Their commit then changes only times and st_blocks. A
+  // `recorded_size` counts as committed.
+  bool OnlyOverwrites(uint64_t recorded_size = 0) const;
   // Returns the room that the file takes or will take, for st_blocks.
   uint64_t AllocatedBytes() const;
   // Returns how much the committed file can grow by a write of the whole blocks [begin, end).
@@ -84,10 +85,13 @@ class FileContents {
   bool MustPromote() const { return HasInlineData() && !FitsInline(); }
   bool inline_forbidden() const { return inline_forbidden_; }
   void set_inline_forbidden(bool forbidden) { inline_forbidden_ = forbidden; }
+  void set_inline_limit(uint64_t bytes) { inline_limit_ = bytes; }
   // Moves all buffered bytes into the commit queue. REQUIRES: FitsInline().
   void QueueBufferInline();
 
  private:
+  // Returns the end of the inline data, rounded up to a block.
+  uint64_t InlineEnd() const;
   std::vector<WriteBuffer::Slice> InlineSlices(uint64_t begin, uint64_t end) const;
 
   v1::Attributes attributes_;
@@ -95,6 +99,7 @@ class FileContents {
   RunSet committed_chunks_;
   CommitQueue commits_;
   WriteBuffer buffer_;
+  uint64_t inline_limit_ = kMaxInlineBytes;
   bool inline_forbidden_ = false;
 };
 

@@ -3,11 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/chunks/token_renewal.h"
 #include "client/metadata/conversions.h"
 #include "client/metadata/quota_calls.h"
 #include "common/backoff.h"
-#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "common/retry.h"
 
@@ -27,31 +25,6 @@ constexpr Duration kBudgetRecheck = std::chrono::milliseconds(250);
 // Returns the most that buffering so many bytes can cost.
 uint64_t MaxChargeOf(size_t bytes) {
   return bytes + kSegmentOverhead * (bytes / kWindowBytes + 2);
-}
-
-// Another mount has replaced the inline data that the commit was based on (rule L6).
-bool IsInlineConflict(const v1::CommitWriteRequest& request, ErrorCode code) {
-  return (request.has_inline_data() || request.inline_version() != 0) &&
-         (code == ErrorCode::kStaleGeneration || code == ErrorCode::kWouldBlock);
-}
-
-bool PromotesCommittedData(const v1::CommitWriteRequest& request) {
-  return request.inline_version() != 0 && !request.has_inline_data();
-}
-
-// A new leader does not know what a confined mount has opened under a delegation. If the file has
-// another owner by now, it takes only a token for proof.
-template <typename Request>
-Result<v1::EntryResponse> ChangeAsWriter(MetadataClient& metadata, ChunkFile& file,
-                                         v1::Method method, const Request& request) {
-  auto reply = metadata.Change<v1::EntryResponse>(method, request, file.session());
-  if (reply || request.token() != kDeferredToken) return reply;
-  const ErrorCode code = reply.error().code();
-  if (code != ErrorCode::kPermission && code != ErrorCode::kAccessDenied) return reply;
-  RenewTokens(metadata, file, SystemClock().Now(), Deadline::After(metadata.timeout()));
-  Request again = request;
-  again.set_token(file.tokens().For(TokenUse::kWrite));
-  return metadata.Change<v1::EntryResponse>(method, std::move(again), file.session());
 }
 
 }  // namespace
@@ -439,16 +412,6 @@ void FileWriter::OnReserved(const Status& status) {
   Advance();
 }
 
-Result<v1::EntryResponse> FileWriter::SendExtend(const std::optional<v1::ChunkRun>& chunks,
-                                                 v1::ExtendRequest request) {
-  request.set_inode(id().value);
-  if (chunks) *request.mutable_chunks() = *chunks;
-  request.set_token(tokens().For(TokenUse::kWrite));
-  auto entry = ChangeAsWriter(*context_.metadata, *this, v1::METADATA_EXTEND, request);
-  if (entry) tokens().LearnAfterChange(entry->token());
-  return entry;
-}
-
 // ---- Sent and acknowledged ----
 
 void FileWriter::Send(const Segment& frame) {
@@ -456,8 +419,9 @@ void FileWriter::Send(const Segment& frame) {
   write.keep = ChunkWrite::Keep::kWrittenBytes;
   {
     absl::MutexLock lock(&mu_);
-    write.sync = syncs_.SyncsItself(frame);
-    write.is_urgent = waiters_ > 0 || write.sync;
+    write.durability.sync = syncs_.SyncsItself(frame);
+    if (appends_.CarriesRecord(frame)) write.durability.append_time = commits_.modify_time();
+    write.is_urgent = waiters_ > 0 || write.durability.sync;
     write.is_shared = admission_.is_shared();
     if (frame.first_write <= last_mapped_write_) write.keep = ChunkWrite::Keep::kMappedPages;
   }
@@ -480,6 +444,7 @@ void FileWriter::OnFrameDone(const Segment& frame, const Status& status, const W
       context_.budget->Release(before - buffer.charge());
       NoteProgress();
       status.ok() ? commits_.OnFrameStored(frame, ack) : DropFrame(frame, status);
+      appends_.OnFrameStored(frame, ack);
       if (status.ok() && !ack.synced) syncs_.Add(contents_.ChunkOf(frame.offset), ack.epoch);
     }
     if (!rounds_.IsClean()) ArmTimer();
@@ -509,123 +474,6 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
     NoteFailedWrite(frame.end());  // The frame may have been stored all the same.
   }
   commits_.OnFrameLost();
-}
-
-// ---- Committed ----
-
-bool FileWriter::IsEmptyCommitDue() const {
-  const bool ends_intent = must_end_intent_ && references_.has_handles() &&
-                           !references_.has_writers() && intent_.state() == IntentState::kActive;
-  return (ends_intent || must_report_loss_ || MustReportFailedWrites()) && commits_.MayBegin() &&
-         rounds_.IsClean();
-}
-
-void FileWriter::MaybeCommit() {
-  absl::ReleasableMutexLock lock(&mu_);
-  if (!commits_.IsDue() && !PromotionIsDue() && !IsEmptyCommitDue()) return;
-  const bool promotes = contents_.MustPromote();
-  v1::CommitWriteRequest begun = BeginCommit();
-  lock.Release();
-  // The contents of a small file thus enter the queue before its close(2) returns (rule L11).
-  if (!promotes && context_.metadata->delegation().AnswersAtOnce(id())) {
-    return Commit(std::move(begun));
-  }
-  context_.pool->Submit([self = Shared(), promotes, request = std::move(begun)]() mutable {
-    promotes ? self->BeginPromotion(request) : self->Commit(std::move(request));
-  });
-}
-
-v1::CommitWriteRequest FileWriter::BeginCommit() {
-  const bool fits_inline = contents_.FitsInline();
-  const bool promotes = contents_.MustPromote();
-  v1::CommitWriteRequest request = commits_.Begin();
-  request.set_inode(id().value);
-  request.set_token(tokens().For(TokenUse::kWrite));
-
-  // The last commit of a closed file ends the intent. A small file needs no chunkserver, so its
-  // commit begins before the kernel has released the handle.
-  const bool closed =
-      !references_.has_writers() || (references_.closing() && fits_inline &&
-                                     !intent_.failed_end() && !admission_.rest_of_append());
-  const bool complete = contents_.buffer().empty() && !contents_.commits().has_waiting();
-  request.set_last(closed && complete && !promotes && intent_.EndWithCommit());
-  if (const auto end = intent_.failed_end(); end && request.last()) request.set_failed_end(*end);
-  const bool has_feed = context_.metadata->session().cluster_version() >= kBooksClusterVersion;
-  if (request.last() && references_.OnIntentEnding(has_feed)) request.set_keeps_open(true);
-  if (complete && !promotes) must_end_intent_ = false;
-  if (!promotes) {
-    request.set_has_lost_writes(must_report_loss_ || marks_with_next_commit_);
-    must_report_loss_ = marks_with_next_commit_ = false;
-  }
-  ReleaseLeaseIfLast(request);
-  return request;
-}
-
-void FileWriter::Commit(v1::CommitWriteRequest request) {
-  const std::optional<v1::Time> access_time = context_.access_times->Pending(id());
-  if (access_time) *request.mutable_access_time() = *access_time;
-  const auto reply = ChangeAsWriter(*context_.metadata, *this, v1::METADATA_COMMIT_WRITE, request);
-  if (!reply.has_value() && IsInlineConflict(request, reply.error().code())) {
-    return RebaseInlineWrites(reply.error().code());
-  }
-  if (!reply && PromotesCommittedData(request) && !MayRetryUnchanged(reply.error().code())) {
-    return FailPromotion(reply.error());
-  }
-  // A reply that came while the commit was in flight may have brought the write lease back.
-  if (reply.has_value()) ReleaseLeaseIfLast(request);
-  {
-    absl::MutexLock lock(&mu_);
-    if (!OnCommitReply(reply)) {
-      marks_with_next_commit_ |= request.has_lost_writes();
-      return ArmTimer();
-    }
-  }
-  if (access_time) context_.access_times->Committed(id(), *access_time);
-  Advance();
-  owner_.OnMaybeIdle();
-}
-
-bool FileWriter::OnCommitReply(const Result<v1::EntryResponse>& reply) {
-  const ErrorCode code = reply.has_value() ? ErrorCode::kOk : reply.error().code();
-  const bool deleted = code == ErrorCode::kStaleHandle || code == ErrorCode::kNotFound;
-  intent_.CommitAnswered(reply.has_value());
-  if (reply.has_value()) {
-    if (reply->attributes().version() > contents_.attributes().version()) {
-      charges_.set_directory(DirectoryOf(*reply));
-    }
-    Update(*reply, Origin::kOwnChange);
-    NoteProgress();
-  } else if (MayRetryUnchanged(code) && IsUnlimited(context_.timeout)) {
-    commits_.Retry();  // The call that ran the commit was cancelled. Other callers keep waiting.
-    return false;
-  } else if (!deleted) {
-    const UncommittedWrites& writes = contents_.commits().in_flight();
-    const bool again = MayRetryUnchanged(code);
-    LOG_ERROR("written data not committed inode={} end={} again={} cause=\"{}\"", id(), writes.end,
-              again, reply.error());
-    if (again) {
-      if (commits_.error().ok())
-        errors_.Record(reply.error());  // Further tries report nothing new.
-      commits_.RetryAfterError(reply.error());
-      return false;
-    }
-    if (writes.first_write != kNoWrite) RecordLoss(reply.error());
-    if (!writes.runs.empty()) NoteFailedWrite(writes.end);
-  }
-  // The same report would be refused again.
-  if (!reply && intent_.failed_end() && contents_.commits().in_flight().first_write == kNoWrite)
-    intent_.Taint();
-  FinishCommit();
-  return true;
-}
-
-void FileWriter::FinishCommit() {
-  context_.budget->Release(commits_.Finish());
-  charges_.ReleaseCommitted();
-}
-
-void FileWriter::ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const {
-  if (request.last()) context_.metadata->leases().Downgrade(id(), v1::LEASE_READ);
 }
 
 }  // namespace cairn::client

@@ -110,11 +110,30 @@ class FileWriter final : public ReadableFile {
   // Flushes until all writes so far are stored, and begins their commit if the sync needs one.
   // Returns the write for AwaitCommitted(), or 0 if the commit is left to the timer.
   Result<uint64_t> StoreForSync(SyncScope scope);
+  // An fsync that began after this write has succeeded.
+  void OnFsynced(uint64_t write);
   // Brings the acknowledged chunks to disk. Those that fail stay unsynced for the next call.
   Status Sync() { return SyncWithin(context_.timeout); }
   Status SyncWithin(Duration timeout);
   // Flushes many files side by side, and returns the first failure or loss.
   static Status FlushAll(const std::vector<std::shared_ptr<FileWriter>>& files, Deadline deadline);
+
+  // Committing many small files at once (commit_batcher.h).
+
+  // Returns whether the file is closed, and its writes need only a commit of inline data.
+  bool MayJoinBatch() const;
+  // Returns that commit, or else flushes the file as usual. Commit or EndCommit must follow.
+  std::optional<v1::CommitWriteRequest> BeginBatchedCommit();
+  void Commit(v1::CommitWriteRequest request);
+  void EndCommit(const v1::CommitWriteRequest& request, const Result<v1::EntryResponse>& reply);
+
+  // Journals (client/inline_journals.h). In between, an fsync may keep more data in the inode.
+
+  void BeginJournal();
+  // Returns whether the inode has more data than an ordinary file's.
+  bool EndJournal();
+  // Starts to move the inline data into a chunk. REQUIRES: the caller has a writable handle.
+  void StartPromotion();
 
   // Returns whether the mount knows of servers that are away, so that close(2) must wait.
   bool ServersAreAway() const;
@@ -242,6 +261,8 @@ class FileWriter final : public ReadableFile {
 
   uint64_t Size() const override;
   bool IsClean() const;
+  // Returns whether the end of the session would lose writes.
+  bool HasVolatileWrites() const;
   bool HasUnreportedError() const;
   bool HasInlineData() const;
   bool HasSetId() const;
@@ -306,12 +327,16 @@ class FileWriter final : public ReadableFile {
   // Committed.
   bool MustReportFailedWrites() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool SyncNeedsCommit(SyncScope scope) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  // Starts the writes of a sync, and returns whether a commit is to follow them.
+  bool PlanSync(SyncScope scope) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsEmptyCommitDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void MaybeCommit();
   v1::CommitWriteRequest BeginCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void Commit(v1::CommitWriteRequest request);
+  bool IsClosingSmallFile() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool IsClosedSmallFile() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   // Returns false if the commit will be retried.
   bool OnCommitReply(const Result<v1::EntryResponse>& reply) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void AssumeAppendsRecovered() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FinishCommit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ReleaseLeaseIfLast(const v1::CommitWriteRequest& request) const;
 
@@ -360,6 +385,7 @@ class FileWriter final : public ReadableFile {
   WriteIntent intent_ ABSL_GUARDED_BY(mu_);  // The buffer counts its waiting frames as in flight.
   CommitPlanner commits_ ABSL_GUARDED_BY(mu_){contents_, rounds_};
   SyncTracker syncs_ ABSL_GUARDED_BY(mu_);
+  SyncedAppends appends_ ABSL_GUARDED_BY(mu_){contents_};
   WriteErrors errors_ ABSL_GUARDED_BY(mu_);
   FileReferences references_ ABSL_GUARDED_BY(mu_);
   // Each of these needs a commit, even one without writes.
@@ -372,6 +398,7 @@ class FileWriter final : public ReadableFile {
   Status last_loss_ ABSL_GUARDED_BY(mu_);
   bool has_lost_unlinked_ ABSL_GUARDED_BY(mu_) = false;  // That is reported once.
 
+  bool is_journal_ ABSL_GUARDED_BY(mu_) = false;
   bool timer_armed_ ABSL_GUARDED_BY(mu_) = false;
   int waiters_ ABSL_GUARDED_BY(mu_) = 0;  // Number of callers in AwaitProgress.
   // These wait in StoreForSync and call Advance() next, so the last reply need not wake the pool.

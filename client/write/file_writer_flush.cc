@@ -6,6 +6,7 @@
 #include "client/metadata/quota_calls.h"
 #include "client/write/file_writer.h"
 #include "common/await.h"
+#include "common/cluster_version.h"
 
 namespace cairn::client {
 
@@ -91,26 +92,39 @@ Status FileWriter::FlushForRecall() {
 
 // Without the write lease no recall would bring the commit about before another mount looks.
 bool FileWriter::SyncNeedsCommit(SyncScope scope) const {
-  return !CheckLease().ok() || commits_.IsNeededForSync(scope);
+  return !CheckLease().ok() || commits_.IsNeededForSync(scope, appends_.Recoverable());
 }
 
 // A lone frame asks for its own sync, unless a commit follows: the chunkservers and the metaservers
 // then flush side by side. The first frame of a chunk waits for a flush anyway.
+bool FileWriter::PlanSync(SyncScope scope) {
+  if (is_journal_) contents_.set_inline_limit(kMaxInlineJournalBytes);
+  rounds_.RequestSend();
+  const WriteBuffer& buffer = contents_.buffer();
+  const bool appends =
+      appends_.IsLoneAppend() && CheckLease().ok() &&
+      context_.metadata->session().cluster_version() >= kFewerCommitsClusterVersion;
+  if (appends) appends_.RecordWith(rounds_.newest());
+  const bool commits = !(appends && appends_.WouldRecover(buffer.end())) && SyncNeedsCommit(scope);
+  if (commits) rounds_.RequestFlush();
+  if (buffer.segments() != 1 || !syncs_.pending().empty()) return commits;
+  const ChunkPresence chunk = contents_.PresenceOf(contents_.ChunkOf(buffer.end() - 1));
+  if (!commits || chunk != ChunkPresence::kStored) syncs_.SyncWithWrite(rounds_.newest());
+  return commits;
+}
+
+void FileWriter::OnFsynced(uint64_t write) {
+  absl::MutexLock lock(&mu_);
+  appends_.OnSynced(write);
+}
+
 Result<uint64_t> FileWriter::StoreForSync(SyncScope scope) {
   uint64_t newest = 0;
   bool commits = false;
   {
     absl::MutexLock lock(&mu_);
-    rounds_.RequestSend();
     newest = rounds_.newest();
-    commits = SyncNeedsCommit(scope);
-    if (commits) rounds_.RequestFlush();
-    const bool alone = contents_.buffer().segments() == 1 && syncs_.pending().empty();
-    const auto in_new_chunk = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-      const uint32_t index = contents_.ChunkOf(contents_.buffer().end() - 1);
-      return contents_.PresenceOf(index) != ChunkPresence::kStored;
-    };
-    if (alone && (!commits || in_new_chunk())) syncs_.SyncWithWrite(newest);
+    commits = PlanSync(scope);
   }
   Advance();
   Status stored;
@@ -120,7 +134,8 @@ Result<uint64_t> FileWriter::StoreForSync(SyncScope scope) {
     stored = AwaitProgress(
         [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return rounds_.IsAcknowledged(newest); });
     --advancing_waiters_;
-    if (!commits && SyncNeedsCommit(scope)) {  // A write has made a chunk in a hole.
+    // A write has made a chunk in a hole, or the servers have not recorded an append.
+    if (!commits && SyncNeedsCommit(scope)) {
       commits = true;
       rounds_.RequestFlush();
     }
@@ -258,7 +273,9 @@ Status FileWriter::WithCommitsPaused(bool sets_modify_time, const std::function<
   {
     absl::ReleasableMutexLock lock(&mu_);
     // The change waits for the other sharers to commit, and one of them may wait for this one.
-    if (admission_.is_shared() && !rounds_.IsClean()) {
+    // Recovering an append would undo the new time.
+    const bool must_flush = admission_.is_shared() || (sets_modify_time && appends_.Recoverable());
+    if (must_flush && !rounds_.IsClean()) {
       lock.Release();
       return WithWritesPaused(change);
     }

@@ -11,6 +11,26 @@
 
 namespace cairn::client {
 
+void FileWriter::BeginJournal() {
+  absl::MutexLock lock(&mu_);
+  is_journal_ = true;
+}
+
+bool FileWriter::EndJournal() {
+  absl::MutexLock lock(&mu_);
+  is_journal_ = false;
+  contents_.set_inline_limit(kMaxInlineBytes);
+  return contents_.MustPromote();
+}
+
+void FileWriter::StartPromotion() {
+  {
+    absl::MutexLock lock(&mu_);
+    contents_.set_inline_forbidden(true);
+  }
+  Advance();
+}
+
 bool FileWriter::PromotionIsDue() const {
   return (intent_.has_waiting() || contents_.inline_forbidden()) && contents_.MustPromote() &&
          commits_.MayBegin();

@@ -70,6 +70,7 @@ void FileWriter::RecordError(const Status& error) {
 
 // Another mount may rewrite the file before this one has a session again.
 void FileWriter::LogLoss(LossCause cause, const Status& error) {
+  appends_.Forget();
   last_loss_ = error;
   if (references_.unlinked()) return;
   v1::LossMark mark;
@@ -370,6 +371,11 @@ uint64_t FileWriter::Size() const {
 bool FileWriter::IsClean() const {
   absl::MutexLock lock(&mu_);
   return rounds_.IsClean();
+}
+
+bool FileWriter::HasVolatileWrites() const {
+  absl::MutexLock lock(&mu_);
+  return !rounds_.IsClean() && !appends_.IsDurable(rounds_.newest());
 }
 
 bool FileWriter::HasUnreportedError() const {

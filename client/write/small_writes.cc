@@ -8,7 +8,7 @@ namespace cairn::client {
 
 void SmallWrites::Write(uint64_t offset, std::span<const std::byte> data) {
   const uint64_t end = offset + data.size();
-  CAIRN_CHECK(end <= kMaxInlineBytes);
+  CAIRN_CHECK(end <= kMaxInlineJournalBytes);
   if (bytes_.size() < end) bytes_.resize(end);
   std::copy_n(reinterpret_cast<const char*>(data.data()), data.size(), bytes_.begin() + offset);
   written_.AddRange(offset, end);

@@ -18,7 +18,7 @@ namespace cairn::client {
 class SmallWrites {
  public:
   // Buffers the data over any older bytes.
-  // REQUIRES: the data ends at or before kMaxInlineBytes.
+  // REQUIRES: the data ends at or before kMaxInlineJournalBytes.
   void Write(uint64_t offset, std::span<const std::byte> data);
   void Add(const SmallWrites& newer);
 

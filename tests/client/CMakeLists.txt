@@ -26,6 +26,7 @@ cairn_test(cairn_client_data_test
           write/progress_timer_test.cc write/promotion_test.cc write/quota_charges_test.cc
           write/sync_tracker_test.cc write/buffer_admission_test.cc write/write_rounds_test.cc
           write/range_lease_test.cc write/shared_files_test.cc
+          write/commit_batcher_test.cc write/synced_appends_test.cc inline_journals_test.cc
           chunks/kept_writes_test.cc metadata/known_names_test.cc metadata/loss_log_test.cc write_back_test.cc
           chunks/hedged_read_test.cc chunks/read_balancer_test.cc chunks/send_pacer_test.cc
           chunks/send_queue_test.cc chunks/send_scheduler_test.cc chunks/send_window_test.cc

@@ -233,6 +233,7 @@ Result<v1::WriteChunkResponse> FakeChunks::Write(const v1::WriteChunkRequest& re
   response.set_version_counter(++last_version_);
   chunk.synced = request.sync() && syncs_writes_;
   response.set_synced(chunk.synced);
+  if (records_appends_ && request.has_append()) *response.mutable_append() = request.append();
   response.set_index_synced(request.may_create() && syncs_index_);
   chunk.group = address.group();
   bytes_written_ += data.size();

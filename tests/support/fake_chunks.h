@@ -1,6 +1,7 @@
 // Chunkservers that share one memory: every primary finds the bytes of every chunk there.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <set>
 #include <string>
@@ -44,8 +45,11 @@ class FakeChunks {
   uint64_t bytes_written() const;
   uint64_t writes_run() const;   // writes that were not retries of one that had run
   bool AllSynced(uint64_t inode) const;
+  // Append records are confirmed, as by a group with several active members. Nothing recovers them.
+  void RecordAppends(bool records) { records_appends_ = records; }
 
  private:
+  std::atomic<bool> records_appends_ = false;
   struct Chunk {
     std::string bytes;
     std::set<uint32_t> damaged_blocks;

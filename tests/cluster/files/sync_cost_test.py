@@ -18,6 +18,7 @@ ROUNDS = 200
 FLUSHES = ("fsync", "fdatasync", "syncfs")
 CHECKPOINT_SECONDS = 5
 TIMER_SECONDS = 0.2  # The mount commits times, and the leader frees files, at most so often.
+COMMIT_DELAY_SECONDS = 0.1
 RAFT_TICK_SECONDS = 0.02
 
 
@@ -65,11 +66,11 @@ class Trace:
             self.flushes[kind[1] if kind else "files"] += 1
         self.opened.update(re.findall(r'openat\([^"]*"([^"]*)"', text))
 
-    def assert_at_most(self, log, index, new_files=False):
+    def assert_at_most(self, log, index):
         """The counts are per round and copy. Timers add some, however many rounds there are."""
         checkpoints = 1 + self.seconds / CHECKPOINT_SECONDS
         timers = 4 + self.seconds / TIMER_SECONDS
-        per_checkpoint = 2 * 16 if new_files else 4  # It syncs files and their directories.
+        per_checkpoint = 4  # It syncs files and their directories.
         print(f"     {dict(self.flushes)} in {ROUNDS} rounds and {self.seconds:.1f} s")
         assert self.flushes["log"] <= 3 * (log * ROUNDS + 4 * timers), self.flushes
         most_index_flushes = 3 * (index * ROUNDS + 2 * timers)
@@ -92,11 +93,11 @@ def append(file):
         os.fsync(file.fileno())
 
 
-def an_append_takes_six_flushes_and_an_overwrite_three():
+def an_append_and_an_overwrite_take_three_flushes():
     with cluster() as c, file_in_chunks(c) as file:
         with Trace(c) as trace:
             append(file)
-        trace.assert_at_most(log=1, index=1)
+        trace.assert_at_most(log=0, index=1)
         assert not trace.opened["/proc/sys/kernel/random/boot_id"], trace.opened
         with Trace(c) as trace:
             for number in range(ROUNDS):
@@ -105,7 +106,7 @@ def an_append_takes_six_flushes_and_an_overwrite_three():
         trace.assert_at_most(log=0, index=1)
 
 
-def sqlite_takes_three_log_entries_and_three_flushes_of_each_index():
+def a_sqlite_transaction_takes_nine_flushes():
     with cluster() as c:
         c.wait_healthy()
         with contextlib.closing(sqlite3.connect(c.mount / "db", isolation_level=None)) as database:
@@ -115,8 +116,26 @@ def sqlite_takes_three_log_entries_and_three_flushes_of_each_index():
             with Trace(c) as trace:
                 for _ in range(ROUNDS):
                     database.execute("insert into t values(1)")
-        # The third entry frees the journal later, and may share its flush with others.
-        trace.assert_at_most(log=3, index=3, new_files=True)
+        trace.assert_at_most(log=2, index=1)
+
+
+def log_entries(c):
+    return int(c.status()["metaserver"]["applied_index"])
+
+
+def two_mounts_in_one_directory_take_one_entry_for_a_small_file():
+    files = 1000
+    with cluster(mounts=2) as c:
+        c.wait_healthy()
+        before, began = log_entries(c), time.monotonic()
+        for number in range(files):
+            (c.mounts[number % 2] / str(number)).write_text(str(number))
+        batches = max(files / 32, 2 * (time.monotonic() - began) / COMMIT_DELAY_SECONDS)
+        entries = log_entries(c) - before
+        print(f"     {entries} entries for {files} files")
+        assert entries <= 1.1 * files + batches
+        for number in reversed(range(files)):
+            assert (c.mounts[1 - number % 2] / str(number)).read_text() == str(number)
 
 
 def a_follower_wakes_up_to_apply_only_at_its_ticks():
@@ -125,7 +144,9 @@ def a_follower_wakes_up_to_apply_only_at_its_ticks():
         thread, = (thread for thread in threads_of(c, follower)
                    if (thread / "comm").read_text() == "raft-apply\n")
         before, began = status_of(thread, "voluntary_ctxt_switches"), time.monotonic()
-        append(file)
+        for number in range(ROUNDS):
+            os.utime(file.fileno(), (number, number))
+            os.fsync(file.fileno())
         wake_ups = status_of(thread, "voluntary_ctxt_switches") - before
         ticks = (time.monotonic() - began) / RAFT_TICK_SECONDS
         print(f"     {wake_ups} wake-ups for {ROUNDS} entries in {ticks:.0f} ticks")
@@ -147,7 +168,8 @@ def a_large_write_is_written_once_by_each_chunkserver():
 
 
 if __name__ == "__main__":
-    main(an_append_takes_six_flushes_and_an_overwrite_three,
-         sqlite_takes_three_log_entries_and_three_flushes_of_each_index,
+    main(an_append_and_an_overwrite_take_three_flushes,
+         a_sqlite_transaction_takes_nine_flushes,
+         two_mounts_in_one_directory_take_one_entry_for_a_small_file,
          a_follower_wakes_up_to_apply_only_at_its_ticks,
          a_large_write_is_written_once_by_each_chunkserver)
