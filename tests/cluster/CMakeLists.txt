@@ -184,6 +184,9 @@ cairn_cluster_test(old_image full 1)
 cairn_cluster_test(power_cut full 3 SCALES)
 cairn_cluster_test(rebuild full 2)
 cairn_cluster_test(remount full 2)
+cairn_cluster_test(synced_appends_quick ci 1 SCRIPT synced_appends CASES
+  snapshots_and_the_trash_have_them an_evicted_mount_has_lost_nothing)
+cairn_cluster_test(synced_appends full 1)
 
 # replication/
 cairn_cluster_test(any_copy full ALONE)

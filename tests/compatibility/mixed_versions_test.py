@@ -6,13 +6,14 @@
 
 import concurrent.futures
 import contextlib
+import json
 import os
 import shutil
 import sys
 import threading
 
 from released import NEW, NEW_VERSION, RELEASES, can_be_built, old_programs, version_of
-from harness import main, wait_until
+from harness import main, run, wait_until
 from mixed_cluster import SERVERS, SKIPPED, isolate, mixed_cluster, using
 from quota_race import PIECE, race
 from sample_features import assert_features_whole, assert_features_work
@@ -247,6 +248,43 @@ def an_old_mount_writes_through_snapshots_and_reads_them():
                 assert (mount / f"top/.snapshots/{number}/file").read_bytes() == contents
 
 
+def an_old_mount_never_misreads_a_journal():
+    def write_journal(path):
+        with open(path, "wb", buffering=0) as file:
+            file.write(data)
+            os.fsync(file)
+
+    def is_inline(path):
+        return not json.loads(cluster.cairn("where", path, "--json").stdout)["chunks"]
+
+    def new_journals_use_chunks():
+        (new / "b-journal").unlink(missing_ok=True)
+        write_journal(new / "b-journal")
+        return not is_inline(new / "b-journal")
+
+    data = os.urandom(20_000)
+    with mixed_cluster() as cluster:
+        cluster.write_files()
+        for server in SERVERS:
+            cluster.start(*server)
+        cluster.found()
+        cluster.wait_full()
+        leaving, new = cluster.mount_with(NEW), cluster.mount_with(NEW)
+        write_journal(leaving / "a-journal")
+        run("umount", leaving)
+        assert is_inline(new / "a-journal")
+        old = cluster.mount_with(old_programs(RELEASE))
+        for number in range(20):  # The old mount asks for a delegation of the files.
+            (old / str(number)).touch()
+            (old / str(number)).unlink()
+        assert (old / "a-journal").stat().st_size == len(data)
+        refused = run("cat", old / "a-journal", check=False)
+        assert refused.returncode == 1 and not refused.stdout, refused
+        assert (new / "a-journal").read_bytes() == data
+        wait_until(new_journals_use_chunks, 10, "the new mount to hear of the old one")
+        assert (old / "b-journal").read_bytes() == data
+
+
 if __name__ == "__main__":
     if not can_be_built(RELEASE):
         print(f"skipped: release {RELEASE.name} does not compile on this system")
@@ -255,6 +293,7 @@ if __name__ == "__main__":
     del sys.argv[1]
     cases = [a_rolling_upgrade_and_the_way_back_lose_nothing, snapshots_travel_between_the_releases,
              an_old_mount_writes_through_snapshots_and_reads_them,
+             an_old_mount_never_misreads_a_journal,
              a_cluster_with_an_old_founder_begins_at_its_version]
     if OLD_VERSION < NEW_VERSION:
         cases.append(after_finalizing_old_servers_are_refused_and_old_clients_are_not)

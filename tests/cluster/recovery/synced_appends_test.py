@@ -1,0 +1,170 @@
+"""No synced append is lost if its mount ends before it has committed the size (rule L5)."""
+
+import contextlib
+import itertools
+import json
+import os
+import signal
+import subprocess
+import sys
+
+from hand_made import hand_made_cluster, mount_processes
+from harness import binaries, cluster, is_running, main, run, wait_until
+from mounts.lost_session_test import asleep, evict, silent_until_its_session_ends
+from recovery.backup_test import log_of, mount_again
+from recovery.rebuild_test import kill_metaservers, place, rebuild, start_empty
+
+# A separate process holds the files, because each child of the test would flush them.
+WRITER = """
+import os, sys
+files = [os.open(path, os.O_WRONLY | os.O_CREAT) for path in sys.argv[1:]]
+for line in sys.stdin:
+    for file in files:
+        os.write(file, bytes.fromhex(line))
+        os.fsync(file)
+    print(*(os.fstat(file).st_mtime_ns for file in files), flush=True)
+"""
+
+
+class Logs:
+    def __init__(self, directory, count=1):
+        directory.mkdir()
+        self.names = [f"{directory.name}/{number}" for number in range(count)]
+        self.contents = b""
+        self._writer = subprocess.Popen(
+            [sys.executable, "-c", WRITER, *(directory.parent / name for name in self.names)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.append(5000)
+
+    def append(self, *sizes):
+        for size in sizes:
+            data = os.urandom(size - 1) + b"\0"
+            print(data.hex(), file=self._writer.stdin, flush=True)
+            self.times = [int(word) for word in self._writer.stdout.readline().split()]
+            assert self.times, "an append has failed"
+            self.contents += data
+
+    def check(self, mount):
+        for name, time in zip(self.names, self.times):
+            status = (mount / name).stat()
+            assert (status.st_size, status.st_mtime_ns) == (len(self.contents), time), name
+            assert (mount / name).read_bytes() == self.contents, name
+
+    def close(self):
+        self._writer.communicate(timeout=120)
+
+
+def recoveries(c):
+    return sum(log.read_text().count("synced appends recovered")
+               for log in (c.directory / "log").glob("meta*.log"))
+
+
+def cairn(*words):
+    return run(binaries() / "cairn", *words).stdout
+
+
+def primary_of(c, path):
+    where = json.loads(c.cairn("where", path, "--json").stdout)
+    return where["chunks"][-1]["members"][0]["server"]
+
+
+def mount_leader_and_primary_die_in_any_order():
+    with cluster(mounts=2) as c:
+        for number, order in enumerate(itertools.permutations(("client", "meta", "chunk"))):
+            c.wait_healthy()
+            with contextlib.closing(Logs(c.mount / f"round{number}")) as logs:
+                victims = {"client": 1, "meta": c.leader(),
+                           "chunk": primary_of(c, c.mounts[1] / logs.names[0])}
+                for position, kind in enumerate(order):
+                    if position <= order.index("client"):
+                        logs.append(100, 4096, 9000, 17)
+                    os.kill(c.pid(f"{kind}{victims[kind]}"), signal.SIGKILL)
+                logs.check(c.mounts[1])
+            c.up()
+            logs.check(c.mount)
+        assert recoveries(c) >= 3  # Now and then the timer commits the last append.
+        c.wait_healthy()
+        c.cairn("fsck")
+        c.meta_hash()
+
+
+def snapshots_and_the_trash_have_them():
+    with cluster(mounts=2) as c:
+        c.wait_healthy()
+        other = c.mounts[1]
+        with contextlib.closing(Logs(c.mount / "logs", 2)) as logs:
+            logs.append(100, 5000)
+            cairn("snapshot", "create", other, "living")
+            logs.check(other / ".snapshots/living")
+            (c.mount / logs.names[1]).unlink()
+            logs.append(100, 5000, 3)
+            os.kill(c.pid("client1"), signal.SIGKILL)
+        evict(c, c.mount)
+        cairn("snapshot", "create", other, "dead")
+        assert (other / ".snapshots/dead" / logs.names[0]).read_bytes() == logs.contents
+        cairn("trash", "restore", other / logs.names[1])
+        logs.check(other)
+        c.cairn("fsck")
+
+
+def an_evicted_mount_has_lost_nothing():
+    with cluster(mounts=2) as c:
+        c.wait_healthy()
+        with contextlib.closing(Logs(c.mount / "logs")) as logs:
+            logs.append(100, 5000)
+            with asleep(c):
+                logs.check(c.mounts[1])
+            wait_until(lambda: "session lost" in log_of(c, "client1"), 60, "the mount to notice")
+        (c.mount / "later").write_text("the mount has not halted")
+        logs.check(c.mount)
+        assert "WRITES_LOST" not in c.health_codes()
+
+
+def a_suspended_writer_continues_its_log():
+    with cluster(mounts=2) as c:
+        c.wait_healthy()
+        with contextlib.closing(Logs(c.mount / "logs")) as logs:
+            logs.append(100, 5000)
+            with silent_until_its_session_ends(c):
+                pass
+            logs.append(100, 5000)
+        logs.check(c.mounts[1])
+
+
+def the_shorter_file_is_never_shown_while_its_chunkservers_are_down():
+    with cluster(mounts=2) as c:
+        c.wait_healthy()
+        other = c.mounts[1]
+        with contextlib.closing(Logs(c.mount / "logs")) as logs:
+            logs.append(100, 5000)
+            for name in ("client1", "chunk1", "chunk2", "chunk3"):
+                os.kill(c.pid(name), signal.SIGKILL)
+        assert os.listdir(other / "logs") == ["0"]
+        (other / "logs/beside").write_text("the directory is usable")
+        assert run("timeout", 5, "stat", other / logs.names[0], check=False).returncode == 124
+        c.up()
+        logs.check(other)
+
+
+def a_rebuild_recovers_them():
+    with hand_made_cluster(chunkservers=3, copies=3) as c:
+        c.wait_healthy()
+        with contextlib.closing(Logs(c.mount / "logs", 3)) as logs:
+            leader = c.leader()
+            mount, = mount_processes(c.directory)
+            logs.append(100, 9000, 17)
+            os.kill(mount, signal.SIGKILL)
+            kill_metaservers(c)
+        wait_until(lambda: not is_running(mount), 30, "the mount to end")
+        run("umount", "-l", c.mount)
+        start_empty(c)
+        rebuild(c, place(c, leader, "old"), "--accept", 0)
+        logs.check(mount_again(c))
+        c.wait_healthy()
+        c.cairn("fsck")
+
+
+if __name__ == "__main__":
+    main(mount_leader_and_primary_die_in_any_order, snapshots_and_the_trash_have_them,
+         an_evicted_mount_has_lost_nothing, a_suspended_writer_continues_its_log,
+         the_shorter_file_is_never_shown_while_its_chunkservers_are_down, a_rebuild_recovers_them)
