@@ -277,6 +277,8 @@ std::optional<PrefetchTarget> MetadataOperations::FindPrefetchTarget(const Ident
     return entry && !entry->token().empty() && entry->file().has_layout();
   };
   if (entry && !may(entry->attributes(), kMayRead)) return std::nullopt;
+  // A file that is still open here cannot be opened under lease, so a token would save nothing.
+  if (!is_usable() && mount_.files.Find(inode) != nullptr) return std::nullopt;
   if (!is_usable() && FetchAttributes(inode, &who, deadline)) entry = cache.Find(inode);
   if (!is_usable() || !may(entry->attributes(), kMayRead)) return std::nullopt;
   const auto is_current = [&cache, ticket, inode, version = entry->attributes().version()] {
