@@ -16,10 +16,10 @@ class EventLog(Workload):
     def step(self, number):
         ada, ben = self.shell(WORKSTATION, ADA), self.shell(LOGIN_NODE, BEN)
         self.records = None
-        firsts = {ada: 2 * number * RECORDS, ben: (2 * number + 1) * RECORDS}
+        first = 2 * number * RECORDS
         ada("rm -rf events.log parts; mkdir parts; touch events.log")
-        together(*((shell, self.script(first)) for shell, first in firsts.items()))
-        self.records = list(range(firsts[ada], firsts[ben] + RECORDS))
+        together((ada, self.script(first)), (ben, self.script(first + RECORDS)))
+        self.records = list(range(first, first + 2 * RECORDS))
 
     @staticmethod
     def script(first):
