@@ -449,6 +449,7 @@ Status FileOperations::Flush(FileHandle& handle) {
 }
 
 Status FileOperations::Fsync(FileHandle& handle, SyncScope scope) {
+  mount_.commits.SendAndAwait();
   FileWriter& writer = handle.writer();
   const uint64_t newest = writer.WriteCount();
   const Result<uint64_t> to_commit = writer.StoreForSync(scope);

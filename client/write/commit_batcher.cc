@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/await.h"
 #include "common/cluster_version.h"
 #include "common/retry.h"
 
@@ -10,6 +11,8 @@ namespace {
 
 // Only a stream of files is delayed. A mount that is alone has a delegation by then.
 constexpr uint64_t kClosesBeforeBatching = 8;
+// An fsync that needs no metaserver must not fail because of other files.
+constexpr Duration kMaxBatchWait = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -43,9 +46,23 @@ void CommitBatcher::SendNow() {
   if (!waiting_.empty()) SubmitWaiting();
 }
 
+void CommitBatcher::SendAndAwait() {
+  SendNow();
+  const absl::MutexLock lock(&mu_);
+  const auto answered = [this, newest = batches_]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return in_flight_.empty() || *in_flight_.begin() > newest;
+  };
+  // After a timeout, later calls do not wait for the same batches again.
+  if (!answered() && !AwaitUntil(mu_, answered, Deadline::After(kMaxBatchWait))) in_flight_.clear();
+}
+
 void CommitBatcher::SubmitWaiting() {
-  ++batches_;
-  pool_.Submit([this, files = std::exchange(waiting_, {})] { Send(files); });
+  in_flight_.insert(++batches_);
+  pool_.Submit([this, batch = batches_, files = std::exchange(waiting_, {})] {
+    Send(files);
+    const absl::MutexLock lock(&mu_);
+    in_flight_.erase(batch);
+  });
 }
 
 void CommitBatcher::Send(const Files& files) {

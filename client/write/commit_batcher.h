@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
@@ -21,6 +22,9 @@ class CommitBatcher {
   void Flush(FileWriter& file);
   // Starts the waiting commits, because a removal or a rename may depend on them.
   void SendNow();
+  // Also waits briefly for them. A synced file, such as a marker, should not survive a crash
+  // without the files that were closed before it.
+  void SendAndAwait();
 
  private:
   using Files = std::vector<std::shared_ptr<FileWriter>>;
@@ -35,7 +39,8 @@ class CommitBatcher {
   absl::Mutex mu_;
   Files waiting_ ABSL_GUARDED_BY(mu_);
   uint64_t batches_ ABSL_GUARDED_BY(mu_) = 0;
-  uint64_t streak_ ABSL_GUARDED_BY(mu_) = 0;  // Closes that each came within the delay.
+  std::set<uint64_t> in_flight_ ABSL_GUARDED_BY(mu_);  // The numbers of unanswered batches.
+  uint64_t streak_ ABSL_GUARDED_BY(mu_) = 0;           // Closes that each came within the delay.
   BootTime last_close_ ABSL_GUARDED_BY(mu_){};
 };
 

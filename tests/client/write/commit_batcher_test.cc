@@ -52,6 +52,15 @@ TEST_F(CommitBatcherTest, RuleL10ARecallCommitsAWaitingFile) {
   ExpectAllCommitted();
 }
 
+TEST_F(CommitBatcherTest, ASyncedMarkerDoesNotOvertakeWaitingFiles) {
+  OpenFilePtr marker = Create("DONE");
+  WriteFiles(12);
+  RequireOk(Write(marker, 0, "done"));
+  RequireOk(mount_->Fsync(marker));
+  EXPECT_EQ(SizeAtServer(), 2u);
+  Close(std::move(marker));
+}
+
 TEST_F(CommitBatcherTest, AWaitingFileCanBeWrittenAgain) {
   WriteFiles(12);
   OpenFilePtr file = Open(inode_).file;
