@@ -180,6 +180,10 @@ bool FileContents::FitsInline() const {
   return began_inline && buffer_.in_flight() == 0 && Size() <= inline_limit_;
 }
 
+void FileContents::AllowInlineOverwrites() {
+  inline_limit_ = std::max(inline_limit_, BlockEnd(map_.inline_data().size()));
+}
+
 void FileContents::QueueBufferInline() {
   while (const std::optional<Segment> segment = buffer_.Take(kNoWrite)) {
     UncommittedWrites writes;

@@ -86,6 +86,8 @@ class FileContents {
   bool inline_forbidden() const { return inline_forbidden_; }
   void set_inline_forbidden(bool forbidden) { inline_forbidden_ = forbidden; }
   void set_inline_limit(uint64_t bytes) { inline_limit_ = bytes; }
+  // Lets a journal that was left in the inode stay there, unless it grows.
+  void AllowInlineOverwrites();
   // Moves all buffered bytes into the commit queue. REQUIRES: FitsInline().
   void QueueBufferInline();
 

@@ -10,7 +10,10 @@ namespace cairn::client {
 // write intent ends earlier, that event is owed, and that handle takes it over. Thread-compatible.
 class FileReferences {
  public:
-  void AddHandle() { ++handles_; }
+  void AddHandle() {
+    ++handles_;
+    is_moving_ = false;
+  }
   void RemoveHandle() { --handles_; }
   void AddReader() { ++readers_; }
   void RemoveReader() { --readers_; }
@@ -26,10 +29,15 @@ class FileReferences {
   void OnWrite() { closing_ = false; }
   bool closing() const { return closing_; }
 
-  // Returns whether the event is owed from now on.
+  // The mount has opened the file only to move its inline data into a chunk. Unless a program
+  // writes too, that causes no event.
+  void OnMoveBegun() { is_moving_ = handles_ == 1 && !owes_event_; }
+  bool is_moving() const { return is_moving_; }
+
+  // Returns whether the intent must end without the event, which may be owed from now on.
   bool OnIntentEnding(bool has_feed) {
     owes_event_ = has_feed && has_writers();
-    return owes_event_;
+    return std::exchange(is_moving_, false) || owes_event_;
   }
   bool owes_event() const { return owes_event_ && has_writers(); }
   // Returns true once, if the handle that is about to be removed must cause the event.
@@ -41,6 +49,7 @@ class FileReferences {
   bool unlinked_ = false;
   bool closing_ = false;
   bool owes_event_ = false;
+  bool is_moving_ = false;
 };
 
 }  // namespace cairn::client

@@ -99,6 +99,7 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
     buffer.Insert(offset, data, rounds_.AddWrite());
     if (kind.writeback) last_mapped_write_ = rounds_.newest();
     if (!kind.is_awaited) last_unawaited_write_ = rounds_.newest();
+    if (kind.is_awaited) contents_.AllowInlineOverwrites();  // A chunk may find no space.
     owner_.OnContentsChanged(offset, offset + data.size());
     first = commits_.OnModified(context_.metadata->session().file_clock().Now(), kind.clear_set_id);
     references_.OnWrite();

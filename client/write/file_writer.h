@@ -349,6 +349,8 @@ class FileWriter final : public ReadableFile {
 
   // Small files (file_writer_promotion.cc). A promotion moves inline data into chunk 0 (rule L6).
   bool PromotionIsDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool NextCommitPromotes() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  bool MustEndMove() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void BeginPromotion(const v1::CommitWriteRequest& commit);
   // `errors` is the file's count of errors when the promotion began.
   void ContinuePromotion(const std::shared_ptr<Promotion>& promotion, WriteErrors::Cursor errors);

@@ -67,14 +67,14 @@ bool FileWriter::IsEmptyCommitDue() const {
       must_end_intent_ && references_.has_handles() && !references_.has_writers();
   const bool ends_intent =
       (closes_journal || has_only_readers) && intent_.state() == IntentState::kActive;
-  return (ends_intent || must_report_loss_ || MustReportFailedWrites()) && commits_.MayBegin() &&
-         rounds_.IsClean();
+  return (ends_intent || MustEndMove() || must_report_loss_ || MustReportFailedWrites()) &&
+         commits_.MayBegin() && rounds_.IsClean();
 }
 
 void FileWriter::MaybeCommit() {
   absl::ReleasableMutexLock lock(&mu_);
   if (!commits_.IsDue() && !PromotionIsDue() && !IsEmptyCommitDue()) return;
-  const bool promotes = contents_.MustPromote();
+  const bool promotes = NextCommitPromotes();
   v1::CommitWriteRequest begun = BeginCommit();
   lock.Release();
   // The contents of a small file thus enter the queue before its close(2) returns (rule L11).
@@ -87,7 +87,7 @@ void FileWriter::MaybeCommit() {
 }
 
 v1::CommitWriteRequest FileWriter::BeginCommit() {
-  const bool promotes = contents_.MustPromote();
+  const bool promotes = NextCommitPromotes();
   v1::CommitWriteRequest request = commits_.Begin();
   request.set_inode(id().value);
   request.set_token(tokens().For(TokenUse::kWrite));

@@ -27,8 +27,20 @@ void FileWriter::StartPromotion() {
   {
     absl::MutexLock lock(&mu_);
     contents_.set_inline_forbidden(true);
+    if (intent_.state() == IntentState::kNone && rounds_.IsClean()) references_.OnMoveBegun();
   }
   Advance();
+}
+
+// Only a commit can end the intent without an event in the change feed.
+bool FileWriter::MustEndMove() const {
+  return references_.is_moving() && !references_.has_writers() &&
+         intent_.state() == IntentState::kActive;
+}
+
+// A commit without writes may report a failed promotion, so it must not depend on another one.
+bool FileWriter::NextCommitPromotes() const {
+  return contents_.MustPromote() && (!rounds_.IsClean() || contents_.inline_forbidden());
 }
 
 bool FileWriter::PromotionIsDue() const {

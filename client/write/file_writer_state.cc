@@ -277,7 +277,7 @@ bool FileWriter::HasHandles() const {
 std::optional<FileWriter::IdleState> FileWriter::StateIfIdle() const {
   absl::MutexLock lock(&mu_);
   if (references_.has_handles() || !rounds_.IsClean() || commits_.paused() || must_report_loss_ ||
-      MustReportFailedWrites()) {
+      MustReportFailedWrites() || MustEndMove()) {
     return std::nullopt;
   }
   return IdleState{contents_.attributes(), intent_.state(), syncs_.pending(), errors_.unreported()};

@@ -15,6 +15,10 @@ class InlineJournalsTest : public MountTest {
     RequireOk(mount_->Fsync(file));
     return file;
   }
+  void FillDisks() {
+    cluster_.script().Add(
+        {.method = v1::CHUNK_WRITE, .status = Status(ErrorCode::kNoSpace, "scripted"), .times = 0});
+  }
   size_t InlineBytes() { return cluster_.metadata().Inode(inode_).file().inline_data().size(); }
   std::string ReadOnAnotherMount() {
     std::unique_ptr<MountedFileSystem> first = std::exchange(mount_, MountAnother());
@@ -60,6 +64,37 @@ TEST_F(InlineJournalsTest, RuleL6AnotherMountCanOverwriteAJournalThatWasLeftBehi
   RequireOk(Write(file, 9000, "new"));
   Close(std::move(file));
   EXPECT_EQ(ReadOnAnotherMount(), std::string(contents_).replace(9000, 3, "new"));
+}
+
+TEST_F(InlineJournalsTest, OverwritingAJournalNeedsNoSpaceOnFullDisks) {
+  Close(Synced("db-journal", contents_));
+  const InodeId journal = inode_;
+  Mount(cluster_.Options());
+  cluster_.chunks().SetNearFull(true);
+  cluster_.metadata().SetNearFull(true);
+  Close(Synced("other", contents_));  // The reply warns the mount.
+  FillDisks();
+  inode_ = journal;
+  OpenFilePtr file = Open(inode_).file;
+  RequireOk(Write(file, 9000, "new"));
+  RequireOk(mount_->Fsync(file));
+  Close(std::move(file));
+  EXPECT_EQ(ReadOnAnotherMount(), std::string(contents_).replace(9000, 3, "new"));
+}
+
+TEST_F(InlineJournalsTest, AFileThatCannotLeaveItsInodeReleasesItsLeaseEachTime) {
+  Close(Synced("small", "old"));
+  FillDisks();
+  for (int round = 0; round < 3; ++round) {
+    OpenFilePtr file = Open(inode_).file;
+    const Status written = Write(file, 0, contents_);
+    ExpectCode(written.ok() ? mount_->Fsync(file) : written, ErrorCode::kNoSpace);
+    Close(std::move(file));
+    ASSERT_TRUE(
+        Within(std::chrono::seconds(20), [&] { return cluster_.metadata().Extended().empty(); }));
+  }
+  EXPECT_EQ(cluster_.script().Count(v1::CHUNK_WRITE), 3u);
+  EXPECT_EQ(ReadOnAnotherMount(), "old");
 }
 
 TEST_F(InlineJournalsTest, OtherFilesGoIntoChunks) {

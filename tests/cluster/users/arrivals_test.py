@@ -1,11 +1,12 @@
 """`cairn watch` reports each complete file once, and only when the watcher can read it."""
 
 import itertools
+import json
 import os
 import shutil
 import signal
 
-from accounting.books_test import changes, newest
+from accounting.books_test import cairn, changes, newest
 from harness import main, wait_until
 from mounts.accepted_writes_test import extra_mount
 from storage.near_full_test import small_disk
@@ -37,6 +38,16 @@ def each_way_to_deliver_a_file_is_one_arrival():
             assert sorted(found) == sorted(wanted), \
                 [each for each in found + wanted if found.count(each) != wanted.count(each)]
             assert tree["path"] == f"{inbox}/tree"
+
+
+def a_journal_that_moves_into_a_chunk_arrives_once():
+    with shared_host(mounts=2) as c:
+        start, journal = newest(c.mount), c.mounts[1] / "x-journal"
+        script_as(c, ADA, "dd if=/dev/urandom of=x-journal bs=9000 count=1 conv=fsync")
+        wait_until(lambda: json.loads(cairn("where", "--json", journal).stdout).get("chunks"), 30,
+                   "the journal to get a chunk")
+        script_as(c, ADA, "cairn sync .")
+        assert len(changes(c.mount, "--since", start, "--only", "arrived")) == 1
 
 
 def a_lagging_mount_shows_a_file_when_its_event_comes():
@@ -178,6 +189,7 @@ def only_the_readable_parts_of_a_tree_arrive_and_each_once():
 if __name__ == "__main__":
     main(only_the_readable_parts_of_a_tree_arrive_and_each_once,
          each_way_to_deliver_a_file_is_one_arrival,
+         a_journal_that_moves_into_a_chunk_arrives_once,
          a_lagging_mount_shows_a_file_when_its_event_comes,
          names_below_a_covering_mount_are_not_reported,
          an_arrival_has_a_path_that_its_watcher_can_use,
