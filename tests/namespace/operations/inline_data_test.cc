@@ -138,10 +138,18 @@ TEST_P(RuleL6, WhatADeadMountWroteIntoChunksIsCutOffAsAWhole) {
 
 TEST_P(RuleL6, NonsenseIsRefused) {
   const uint64_t version = Version();
-  EXPECT_EQ(fs_.CommitInline("/x", std::string(kMaxInlineBytes, 'x'), version), Code::kOk);
-  EXPECT_EQ(fs_.CommitInline("/x", std::string(kMaxInlineBytes + 1, 'x'), Version()),
+  EXPECT_EQ(fs_.CommitInline("/x", std::string(kMaxInlineJournalBytes, 'x'), version), Code::kOk);
+  EXPECT_EQ(fs_.CommitInline("/x", std::string(kMaxInlineJournalBytes + 1, 'x'), Version()),
             Code::kTooLarge);
   EXPECT_EQ(fs_.CommitInline("/x", "", Version()), Code::kInvalidArgument);
+}
+
+TEST_P(RuleL6, AnInodeHoldsOnlyOneBlockBeforeClusterVersion4) {
+  fs_.StartOverAt(3);
+  fs_.InSession(fs_.OpenSession("old"));
+  fs_.MakeFile("/x");
+  EXPECT_EQ(fs_.CommitInline("/x", std::string(kMaxInlineBytes + 1, 'x'), 0), Code::kTooLarge);
+  EXPECT_EQ(fs_.CommitInline("/x", std::string(kMaxInlineBytes, 'x'), 0), Code::kOk);
 }
 
 }  // namespace

@@ -16,7 +16,8 @@ TEST(CommandVersionsTest, OnlyCommandsOfTheFirstReleaseRunInVersionOne) {
     v1::Command command;
     v1::Command::GetReflection()->MutableMessage(&command, field);
     const bool early = field->number() <= v1::Command::kRaiseClusterVersionFieldNumber &&
-                       !command.has_commit_access_times();
+                       !command.has_commit_access_times() && !command.has_commit_writes() &&
+                       !command.has_recover_appends();
     EXPECT_EQ(RequiredVersion(command) == kFirstClusterVersion, early) << field->name();
     EXPECT_LE(RequiredVersion(command), kMaxClusterVersion) << field->name();
   }
