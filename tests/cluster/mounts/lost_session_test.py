@@ -135,6 +135,9 @@ def a_mount_that_lost_nothing_goes_on():
         assert shell(c, "seq 9999 >a && sync a && cat a").returncode == 0
         with asleep(c):
             pass
+        # A file that is opened before the mount learns of its eviction belongs to the old session.
+        wait_until(lambda: any(int(each["session"]) > 1 for each in c.status()["sessions"]), 30,
+                   "a new session")
         result = shell(c, "cp a b && sync b . && rm a")
         assert result.returncode == 0, result
         assert not resume(c)
