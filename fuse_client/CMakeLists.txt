@@ -7,7 +7,7 @@ cairn_library(cairn_fuse_client
           deletion_tracker.cc lock_fence.cc page_writes.cc process_table.cc command_caller.cc write_scopes.cc
           earlier_outputs.cc process_lineages.cc diagnosis_operations.cc request_sample.cc write_scopes_reads.cc
           mount_end.cc signal_watch.cc call_operations.cc descriptor_calls.cc directory_nodes.cc path_retries.cc
-          name_expirer.cc name_timeouts.cc
+          isolated_notifier.cc name_expirer.cc name_timeouts.cc
           listing_grants.cc
   DEPS cairn_client cairn_monitoring cairn_rpc cairn_common cairn_proto PkgConfig::FUSE3)
 target_compile_definitions(cairn_fuse_client PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")

@@ -174,6 +174,7 @@ Status KernelLink::Install(fuse_session* session, const std::string& device,
   const int error = fuse_session_custom_io(session, &io, descriptor);
   if (error != 0) return Status::FromErrno(-error, "cannot install custom I/O handlers in libfuse");
   descriptor_ = descriptor;
+  page_notifier_.Start(descriptor);
   calls_.Start(descriptor, std::move(on_disconnect));
   return OkStatus();
 }
@@ -181,14 +182,15 @@ Status KernelLink::Install(fuse_session* session, const std::string& device,
 // No notification sets a size, but one that stores bytes past the end moves the end before it reads
 // them. The last byte is announced at an address that cannot be read, so the call then fails with
 // EFAULT. A true byte could overwrite a newer one in the page, and a store of none moves nothing.
-void KernelLink::RaiseSize(InodeId inode, uint64_t size) const {
+void KernelLink::RaiseSize(InodeId inode, uint64_t size) {
   if (stopped_) return;
   fuse_notify_store_out store{.nodeid = inode.value, .offset = size - 1, .size = 1, .padding = 0};
   fuse_out_header header{
       .len = sizeof(header) + sizeof(store) + 1, .error = FUSE_NOTIFY_STORE, .unique = 0};
   const std::array<iovec, 3> pieces{
       {{&header, sizeof(header)}, {&store, sizeof(store)}, {nullptr, 1}}};
-  std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
+  if (!page_notifier_.TrySend(pieces))
+    std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
 }
 
 bool KernelLink::AwaitPageWrites(InodeId inode, Deadline deadline) {
@@ -246,6 +248,9 @@ ssize_t KernelLink::Write(int descriptor, iovec* pieces, int count, void* user_d
     errno = ENOTCONN;
     return -1;
   }
+  // The only notifications that libfuse sends for us invalidate pages, and nobody needs the result.
+  if (call == 0 && link.page_notifier_.TrySend(all))
+    return static_cast<const fuse_out_header*>(pieces[0].iov_base)->len;
   link.AdaptReply(all);
   const std::optional<CallWatch::Request> request = link.calls_.Answered(call);
   if (request.has_value() && link.meter_ != nullptr) {

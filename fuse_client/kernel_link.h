@@ -14,6 +14,7 @@
 #include "common/ids.h"
 #include "fuse_client/call_watch.h"
 #include "fuse_client/directory_nodes.h"
+#include "fuse_client/isolated_notifier.h"
 #include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
 #include "fuse_client/lock_fence.h"
@@ -63,6 +64,7 @@ class KernelLink {
   const Squash& squash() const { return squash_; }
   KernelNames& names() { return names_; }
   NameExpirer& expirer() { return expirer_; }
+  IsolatedNotifier& page_notifier() { return page_notifier_; }
   // Lets the kernel cache names. REQUIRES: it checks permissions, and INIT is being answered.
   void EnableNameCache();
   DirectoryNodes& nodes() { return nodes_; }
@@ -96,7 +98,7 @@ class KernelLink {
 
   // Makes the kernel's size of a file at least `size`, which is not 0. It changes no byte, but
   // waits for the lock of the last page.
-  void RaiseSize(InodeId inode, uint64_t size) const;
+  void RaiseSize(InodeId inode, uint64_t size);
 
   // Implements KernelCache::AwaitPageWrites. A kernel that waits by itself costs nothing here.
   bool AwaitPageWrites(InodeId inode, Deadline deadline);
@@ -138,6 +140,7 @@ class KernelLink {
   DirectoryNodes nodes_{ticks_};
   PathRetries retries_{[this](uint32_t thread) { return calls_.IsWaiting(thread); }};
   std::atomic<bool> stopped_{false};
+  IsolatedNotifier page_notifier_;
   NameExpirer expirer_{names_,
                        {[this](InodeId directory) { ForgetAttributes(directory); },
                         [this](InodeId directory) { return IsChanging(directory); }}};

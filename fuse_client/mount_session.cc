@@ -236,6 +236,7 @@ Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& 
   // Of one that has not ended it unmounts whatever is at the path.
   if (HasEnded(session) || DeviceAt(mount_point) == device) fuse_session_unmount(session);
   link.expirer().Stop();
+  link.page_notifier().Stop();
   EndOnNextSignal();
   return status;
 }

@@ -1,16 +1,13 @@
 #include "fuse_client/name_expirer.h"
 
-#include <fcntl.h>
-#include <sys/ioctl.h>
 #include <sys/uio.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <csignal>
 
 #include "common/logging.h"
+#include "fuse_client/isolated_notifier.h"
 #include "fuse_client/kernel_messages.h"
 
 namespace cairn::fuse {
@@ -20,19 +17,6 @@ namespace {
 constexpr Duration kExpiryPollInterval = std::chrono::milliseconds(2);
 constexpr Duration kExpiryRestartTime = 3 * NameTimeouts::kShort;
 constexpr Duration kExpiryStallTime = std::chrono::milliseconds(250);
-constexpr unsigned kLastDescriptor = ~0U;
-
-// A notification waits uninterruptibly for the directory's lock, whose holder may be waiting for a
-// reply. If the mount is killed, the kernel fails that request when the session's descriptor is
-// closed, so the notifying thread must not keep it open.
-bool KeepOnlyDescriptor(int descriptor) {
-  sigset_t all;  // The signal handlers need other descriptors.
-  sigfillset(&all);
-  pthread_sigmask(SIG_BLOCK, &all, nullptr);
-  const auto kept = static_cast<unsigned>(descriptor);
-  return close_range(kept + 1, kLastDescriptor, CLOSE_RANGE_UNSHARE) == 0 &&
-         (kept == 0 || close_range(0, kept - 1, 0) == 0);
-}
 
 bool SendExpiry(int device, KernelNames::Name name) {
   ExpireEntryOut body{.parent = name.node, .name_bytes = static_cast<uint32_t>(name.text.size())};
@@ -47,17 +31,13 @@ bool SendExpiry(int device, KernelNames::Name name) {
 }  // namespace
 
 void NameExpirer::Start(int session_descriptor) {
-  Descriptor clone(open("/dev/fuse", O_RDWR | O_CLOEXEC));
-  auto original = static_cast<uint32_t>(session_descriptor);
-  // A seccomp filter may refuse close_range(2).
-  if (!clone.is_open() || ioctl(clone.get(), FUSE_DEV_IOC_CLONE, &original) != 0 ||
-      close_range(kLastDescriptor, kLastDescriptor, 0) != 0) {
-    const Status cause = Status::FromErrno(errno, "cannot set up a second /dev/fuse descriptor");
-    LOG_WARN("the kernel will not cache file names cause=\"{}\"", cause);
+  Result<Descriptor> clone = CloneSessionDescriptor(session_descriptor);
+  if (!clone) {
+    LOG_WARN("the kernel will not cache file names cause=\"{}\"", clone.error());
     return;
   }
   const absl::MutexLock lock(&mu_);
-  device_ = std::move(clone);
+  device_ = *std::move(clone);
   names_.AllowLongTimeouts();
 }
 

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 
+from caching.cached_names_test import stopped, threads_of
 from harness import cluster, is_running, main, run, wait_until
 from mounts.mount_test import source, tls_options
 
@@ -112,6 +113,35 @@ def a_second_signal_ends_a_mount_that_cannot_write_back():
         resume_all(c)
 
 
+def a_killed_mount_exits_although_it_waits_for_a_page_of_an_appender():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c:
+        pid = c.pid("client1")
+        appenders = [start("dd", "if=/dev/zero", f"of={mount}/log", "bs=310", "conv=notrunc",
+                           "oflag=append,dsync") for mount in c.mounts]
+
+        def is_blocked():
+            time.sleep(0.1)
+            return any(thread.endswith("D") for thread in threads_of(pid))
+
+        def kill_if_blocked():
+            with stopped(c.pid("client2")):  # If it has the lease, our append keeps its page.
+                blocked = is_blocked() and is_blocked()
+                if blocked:
+                    os.kill(pid, signal.SIGKILL)
+                return blocked
+
+        try:
+            wait_until(kill_if_blocked, 60, "an invalidation to block")
+            wait_until(lambda: not threads_of(pid), 20, "the mount to exit")
+            assert appenders[0].wait(20) == 1
+        finally:
+            run("umount", "--force", "--no-canonicalize", c.mount, check=False)
+            for appender in appenders:
+                appender.kill()
+                appender.wait()
+
+
 if __name__ == "__main__":
     main(killed_processes_are_gone_and_the_mount_resumes,
+         a_killed_mount_exits_although_it_waits_for_a_page_of_an_appender,
          a_second_signal_ends_a_mount_that_cannot_write_back)
