@@ -143,6 +143,10 @@ Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry, bool is
   return entry;
 }
 
+void RevokeFileNames(fuse_req_t request) {
+  KernelLinkOf(request).expirer().RevokeFiles();
+}
+
 void ReplyStatus(fuse_req_t request, const Status& status) {
   fuse_reply_err(request, ErrnoFromCode(status.code()));
 }

@@ -107,6 +107,8 @@ fuse_entry_param EntryParameters(const struct stat& attributes);
 // ones have expired (rule L3), and must precede each lookup or getattr reply. Only a getattr
 // may get ESTALE instead: a failed lookup would detach the mounts below the directory.
 Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry, bool is_getattr = false);
+// Makes the kernel look up every file again.
+void RevokeFileNames(fuse_req_t request);
 
 void ReplyStatus(fuse_req_t request, const Status& status);
 // REQUIRES: the entry is no directory.

@@ -92,7 +92,7 @@ void BeginScope(fuse_req_t request, InodeId inode, const fuse_file_info* file, b
   }
   ScopesOf(request).Begin(file->fh, {KernelLink::CallingThread(), KernelLink::CallingUser()},
                           scope.includes_all != 0, job);
-  if (ScopesOf(request).has_retries()) KernelLinkOf(request).expirer().RevokeFiles();
+  if (ScopesOf(request).has_retries()) RevokeFileNames(request);
   fuse_reply_ioctl(request, 0, nullptr, 0);
 }
 

@@ -43,6 +43,7 @@ cairn_decoders(base_decoders
   rpc/socket_bio.cc rpc/stream.cc rpc/tls.cc rpc/tls_credentials.cc rpc/tls_stream.cc tests/common/forgetful_files.cc)
 cairn_decoders(server_decoders
   chunkserver/chunkserver_config.cc chunkserver/replication/core/group_row.cc
+  chunkserver/replication/core/append_record.cc
   chunkserver/replication/core/layer_access.cc chunkserver/replication/core/wire.cc
   chunkserver/replication/map/fence_list.cc chunkserver/replication/map/group_table.cc
   chunkserver/service/request_checks.cc chunkserver/service/token_gate.cc chunkserver/store/chunk_format.cc

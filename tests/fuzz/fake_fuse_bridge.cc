@@ -102,6 +102,8 @@ std::optional<ProcessInfo> ReadProcessInfo(uint32_t thread) {
 
 void AwaitReleases(fuse_req_t) {}
 
+void RevokeFileNames(fuse_req_t /*request*/) {}
+
 uint32_t KernelLink::CallingThread() {
   return kFakeThread;
 }
