@@ -63,6 +63,13 @@ def cairn(*words):
     return run(binaries() / "cairn", *words).stdout
 
 
+def try_snapshot(directory, name):
+    """A snapshot is refused if it has to wait long for the lease of a dead writer."""
+    result = run(binaries() / "cairn", "snapshot", "create", directory, name, check=False)
+    assert result.returncode == 0 or "may have pending writes" in result.stderr, result
+    return result.returncode == 0
+
+
 def primary_of(c, path):
     where = json.loads(c.cairn("where", path, "--json").stdout)
     return where["chunks"][-1]["members"][0]["server"]
@@ -100,7 +107,7 @@ def snapshots_and_the_trash_have_them():
             logs.append(100, 5000, 3)
             os.kill(c.pid("client1"), signal.SIGKILL)
         evict(c, c.mount)
-        cairn("snapshot", "create", other, "dead")
+        wait_until(lambda: try_snapshot(other, "dead"), 60, "the first possible snapshot")
         assert (other / ".snapshots/dead" / logs.names[0]).read_bytes() == logs.contents
         cairn("trash", "restore", other / logs.names[1])
         logs.check(other)
