@@ -222,11 +222,9 @@ class DeadlockedFileSystem : public FakeFileSystem {
     entry.valid = std::chrono::hours(1);
     return entry;
   }
-  // Returns when `run` waits in this system call.
+  // Returns when `run`, or a thread that works for it, waits in this system call.
   void Wait(long number, std::function<void()> run) {
-    std::atomic<pid_t> id{0};
-    threads_.emplace_back([&id, run = std::move(run), this] {
-      id = gettid();
+    threads_.emplace_back([run = std::move(run), this] {
       run();
       ended_.release();
     });
@@ -234,7 +232,9 @@ class DeadlockedFileSystem : public FakeFileSystem {
     long waits_in = -1;
     while (waits_in != number && !deadline.Passed()) {
       std::this_thread::yield();  // nobody tells when a thread waits in the kernel
-      std::ifstream("/proc/self/task/" + std::to_string(id) + "/syscall") >> waits_in;
+      for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+        if (waits_in != number) std::ifstream(task.path() / "syscall") >> waits_in;
+      }
     }
     EXPECT_EQ(waits_in, number);
   }
