@@ -6,6 +6,8 @@
 
 #include <cerrno>
 #include <csignal>
+#include <latch>
+#include <memory>
 #include <tuple>
 #include <utility>
 
@@ -46,6 +48,15 @@ void IsolatedNotifier::Start(int session_descriptor) {
     LOG_INFO("if killed, this mount may need umount -f cause=\"{}\"", clone.error());
     return;
   }
+  // Closing a descriptor may block later, when it can refer to a file on this mount.
+  const auto isolated = std::make_shared<std::latch>(kThreads);
+  for (int i = 0; i < kThreads; ++i) {
+    threads_.Submit([isolated, device = clone->get()] {
+      std::ignore = KeepOnlyDescriptor(device);
+      isolated->arrive_and_wait();
+    });
+  }
+  isolated->wait();
   const absl::MutexLock lock(&mu_);
   device_ = *std::move(clone);
 }
@@ -67,7 +78,6 @@ bool IsolatedNotifier::TrySend(std::span<const iovec> message) {
   lock.Release();
   absl::Notification sent;
   threads_.Submit([device, message, &sent] {
-    [[maybe_unused]] thread_local const bool kIsIsolated = KeepOnlyDescriptor(device);
     std::ignore = ::writev(device, message.data(), static_cast<int>(message.size()));
     sent.Notify();
   });
