@@ -90,7 +90,9 @@ Result<FileOperations::Opened> FileOperations::CreateOnce(const Identity& who, I
                                                           int flags) {
   RETURN_IF_ERROR(names_.CheckChange(parent, name));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
-  const uint64_t round = mount_.session.opens().close_rounds();
+  OpenRegistry& opens = mount_.session.opens();
+  const absl::Cleanup end = [&opens, number = opens.BeginCreate()] { opens.EndCreate(number); };
+  const uint64_t round = opens.close_rounds();
   ASSIGN_OR_RETURN(auto reply,
                    admitted.ChangeInAnySession<v1::EntryResponse>(
                        v1::METADATA_CREATE, MakeCreateRequest(who, parent, name, mode, flags)));
@@ -100,8 +102,8 @@ Result<FileOperations::Opened> FileOperations::CreateOnce(const Identity& who, I
   if (response.created()) return FinishOpen(std::move(response), session, who, flags);
 
   // The file existed. A Close that is due or was in flight may undo this open, so it is repeated.
-  const bool raced_with_close = mount_.session.opens().MustEndIntent(inode) || round % 2 == 1 ||
-                                round != mount_.session.opens().close_rounds();
+  const bool raced_with_close =
+      opens.MustEndIntent(inode) || round % 2 == 1 || round != opens.close_rounds();
   const FileStatePtr known = mount_.files.Find(inode);
   const bool was_open = known != nullptr && known->writer().HasHandles();
   Result<Opened> opened = raced_with_close ? Open(who, inode, flags & ~(O_TRUNC | O_CREAT | O_EXCL))
@@ -114,6 +116,8 @@ Result<FileOperations::Opened> FileOperations::CreateUnnamed(const Identity& who
                                                              uint32_t mode, int flags) {
   RETURN_IF_ERROR(CheckNotInSnapshot(directory));
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
+  OpenRegistry& opens = mount_.session.opens();
+  const absl::Cleanup end = [&opens, number = opens.BeginCreate()] { opens.EndCreate(number); };
   ASSIGN_OR_RETURN(auto reply, admitted.ChangeInAnySession<v1::EntryResponse>(
                                    v1::METADATA_CREATE,
                                    MakeCreateRequest(who, directory, "", mode, flags | O_TMPFILE)));

@@ -1,6 +1,7 @@
 #include "client/metadata/open_registry.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/backoff.h"
 
@@ -21,6 +22,7 @@ void OpenRegistry::Reset(SessionId session) {
   queue_.clear();
   extended_.clear();
   tainted_.clear();
+  registered_.clear();
 }
 
 Status OpenRegistry::Begin(InodeId inode, Deadline deadline) {
@@ -134,6 +136,38 @@ void OpenRegistry::Release(SessionId session, InodeId inode, IntentState intent)
   if (it->second.needs_close) queue_.insert(inode);
   holds_.erase(it);
   unreported_.erase(inode);
+}
+
+size_t OpenRegistry::CountKnown() const {
+  absl::MutexLock lock(&mu_);
+  return holds_.size() + queue_.size() + closing_.size() + closing_alone_.size();
+}
+
+void OpenRegistry::CloseUnheld(SessionId session, std::vector<InodeId> files) {
+  absl::MutexLock lock(&mu_);
+  if (session != session_ || !registered_.empty()) return;
+  registered_ = std::move(files);
+  awaited_create_ = last_create_;
+  QueueUnheld();
+}
+
+uint64_t OpenRegistry::BeginCreate() {
+  absl::MutexLock lock(&mu_);
+  creates_.insert(++last_create_);
+  return last_create_;
+}
+
+void OpenRegistry::EndCreate(uint64_t number) {
+  absl::MutexLock lock(&mu_);
+  creates_.erase(number);
+  QueueUnheld();
+}
+
+void OpenRegistry::QueueUnheld() {
+  if (!creates_.empty() && *creates_.begin() <= awaited_create_) return;
+  for (const InodeId inode : std::exchange(registered_, {})) {
+    if (!holds_.contains(inode)) queue_.insert(inode);
+  }
 }
 
 bool OpenRegistry::CloseAlone(InodeId inode) {

@@ -61,6 +61,18 @@ class OpenRegistry {
   void BeginRemoval();
   void EndRemoval(bool answered);
 
+  // The leader may register a file after this mount has given up on the request, and sent its
+  // Close. Such a file would keep its space after a removal, so the two compare their lists.
+
+  // Returns the number of files that are held or have yet to be closed.
+  size_t CountKnown() const;
+  // Queues a Close for those of the leader's `files` that are not held. That waits for the creates
+  // that are now in flight, because their files are not known yet.
+  void CloseUnheld(SessionId session, std::vector<InodeId> files);
+  // These enclose a create, until its file is held.
+  uint64_t BeginCreate();
+  void EndCreate(uint64_t number);
+
   // Releases the only hold of an inode, for a request that closes it as a side effect. Opens wait
   // until FinishAlone(). Returns false if the inode has another hold or is being closed.
   bool CloseAlone(InodeId inode);
@@ -102,6 +114,7 @@ class OpenRegistry {
 
   Status BeginOpen(InodeId inode, Deadline deadline, bool only_reads);
   bool IsExtended(InodeId inode) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  void QueueUnheld() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   std::atomic<size_t> idle_{0};
   mutable absl::Mutex mu_;
@@ -117,6 +130,10 @@ class OpenRegistry {
   absl::flat_hash_set<InodeId> extended_ ABSL_GUARDED_BY(mu_);  // A Close ends their intent.
   absl::flat_hash_set<InodeId> tainted_ ABSL_GUARDED_BY(mu_);   // No Close ends their intent.
   uint64_t rounds_ ABSL_GUARDED_BY(mu_) = 0;
+  std::set<uint64_t> creates_ ABSL_GUARDED_BY(mu_);  // In flight.
+  uint64_t last_create_ ABSL_GUARDED_BY(mu_) = 0;
+  std::vector<InodeId> registered_ ABSL_GUARDED_BY(mu_);  // They wait for `awaited_create_`.
+  uint64_t awaited_create_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace cairn::client

@@ -347,6 +347,10 @@ bool Session::Renew() {
   v1::RenewSessionRequest request;
   if (activity_.has_total()) *request.mutable_activity() = activity_;
   request.set_open_files(opens_.CountInUse());
+  if (next_open_check_.Passed()) {
+    request.set_held_files(opens_.CountKnown());
+    next_open_check_ = Deadline::After(options_.renew_interval / 2);
+  }
   request.set_session(session.value);
   if (options_.tls != nullptr) *request.mutable_certificate() = options_.tls->expiry();
   if (options_.troubles != nullptr) {
@@ -370,13 +374,15 @@ bool Session::Renew() {
     return false;
   }
   OnHeard(session, sent);
+  const auto& registered = response->registered_files();
+  opens_.CloseUnheld(session, std::vector<InodeId>(registered.begin(), registered.end()));
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response->near_full());
   if (response->awaits_backlog()) awaits_backlog_until_ = clock_.Now() + timing::kSessionLife / 2;
   if (response->loss_recorded()) losses_.OnReported(request.loss().number());
   if (response->reclaim()) {
     Status reclaimed = OpenAgain(Deadline::After(kSessionRequestTimeout), session);
     if (!reclaimed.ok()) CheckSoon();
-    if (reclaimed.ok() && after_reclaim_) after_reclaim_();
+    if (after_reclaim_) after_reclaim_();  // An attempt that timed out may still succeed.
   }
   return true;
 }

@@ -152,6 +152,7 @@ class Session {
   std::function<void()> after_loss_;
   std::function<void()> after_reclaim_;
   v1::ActivityReport activity_;  // This is confined to the background thread.
+  Deadline next_open_check_ = Deadline::After(Duration::zero());  // Likewise.
   std::atomic<BootTime> awaits_backlog_until_{BootTime()};
   std::atomic<uint32_t> cluster_version_{0};
   std::atomic<bool> may_open_under_lease_{false};

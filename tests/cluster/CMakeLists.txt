@@ -152,6 +152,8 @@ cairn_cluster_test(extend full 1)
 cairn_cluster_test(fence ci 1)
 cairn_cluster_test(hang_timed ci ALONE SCRIPT hang CASES
   killed_processes_are_gone_and_the_mount_resumes)
+cairn_cluster_test(hang_slow full 1 SCRIPT hang CASES
+  an_open_that_timed_out_does_not_keep_the_space_of_a_removed_file)
 cairn_cluster_test(hang ci 2)
 cairn_cluster_test(hard_mount_quick ci 1 SCRIPT hard_mount CASES
   calls_wait_for_all_servers_and_can_be_killed)

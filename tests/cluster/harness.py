@@ -56,6 +56,15 @@ def is_running(pid):
     return state != "Z"
 
 
+@contextlib.contextmanager
+def stopped(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
 def sha256(path):
     digest = hashlib.sha256()
     with open(path, "rb") as file:

@@ -129,6 +129,10 @@ void HandleRenewSession(const HandlerParts& parts, const RenewSessionCall& call)
   response.set_reclaim(!parts.sessions.IsReclaimed(session));
   response.set_near_full(IsNearFull(parts, session));
   *response.mutable_now() = parts.state.Now();
+  if (request.has_held_files()) {
+    for (const InodeId file : parts.sessions.SampleOpenFiles(session, request.held_files()))
+      response.add_registered_files(file.value);
+  }
   if (request.has_loss()) return RecordLoss(parts, call, std::move(response));
   call.Reply(response);
 }

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/hash/hash.h"
 #include "monitoring/activity_counter.h"
 #include "namespace/rows/scan_rows.h"
 
@@ -343,6 +344,20 @@ void SessionTable::NoteFilesInUse(SessionId session, uint64_t count) {
   absl::MutexLock lock(&mu_);
   auto entry = sessions_.find(session);
   if (entry != sessions_.end()) entry->second.files_in_use = count;
+}
+
+std::vector<InodeId> SessionTable::SampleOpenFiles(SessionId session, uint64_t held_by_mount) {
+  constexpr size_t kSampleSize = 1000;
+  absl::MutexLock lock(&mu_);
+  const auto entry = sessions_.find(session);
+  if (entry == sessions_.end() || entry->second.open.size() <= held_by_mount) return {};
+  const uint64_t parts = entry->second.open.size() / kSampleSize + 1;
+  const uint64_t part = entry->second.samples++ % parts;
+  std::vector<InodeId> files;
+  for (const auto& [inode, number] : entry->second.open) {
+    if (absl::Hash<InodeId>()(inode) % parts == part) files.push_back(inode);
+  }
+  return files;
 }
 
 Duration SessionTable::Silence(SessionId session) const {

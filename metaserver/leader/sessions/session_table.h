@@ -125,6 +125,9 @@ class SessionTable {
   // A mount keeps closed files open here while it has their leases. It says with each renewal how
   // many its programs have open, and OpenFiles() answers no more than that.
   void NoteFilesInUse(SessionId session, uint64_t count);
+  // Returns about 1,000 of the session's open files, unless it has at most `held_by_mount`.
+  // Successive calls cover them all.
+  std::vector<InodeId> SampleOpenFiles(SessionId session, uint64_t held_by_mount);
   size_t OpenFiles(SessionId session) const;
   Duration Silence(SessionId session) const;  // since it was heard; 0 when unknown
 
@@ -151,6 +154,7 @@ class SessionTable {
     absl::flat_hash_set<InodeId> under_delegation;
     absl::flat_hash_set<InodeId> reclaimed_files;
     uint32_t known_rules = 0;
+    uint64_t samples = 0;
     uint64_t uninvited_bytes = 0;
     uint64_t checked_power_losses = UINT64_MAX;
     std::vector<std::string> troubles;

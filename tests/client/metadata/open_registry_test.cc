@@ -165,6 +165,17 @@ TEST_F(OpenRegistryTest, RuleC11NothingIsOpenedUnderLeaseDuringAnOwnRemovalOrInA
   EXPECT_FALSE(registry_.BeginUnderLease(kSession, kOpened, "token"));
 }
 
+TEST_F(OpenRegistryTest, RuleC11AFileThatOnlyTheLeaderKnowsIsClosedAfterEarlierCreates) {
+  const InodeId abandoned(kOpened.value + 100);
+  const uint64_t earlier = registry_.BeginCreate();
+  registry_.CloseUnheld(kSession, {kOpened, abandoned});
+  registry_.BeginCreate();
+  EXPECT_EQ(registry_.queued(), 0u);
+  registry_.Retain(kOpened);
+  registry_.EndCreate(earlier);
+  EXPECT_THAT(registry_.TakeClosable(10), ElementsAre(abandoned));
+}
+
 TEST_F(OpenRegistryTest, RuleC11NothingIsOpenedUnderLeaseAfterARemovalWithoutAnAnswer) {
   registry_.BeginRemoval();
   registry_.EndRemoval(/*answered=*/false);

@@ -11,7 +11,7 @@ import subprocess
 import time
 
 from hand_made import mount_processes
-from harness import binaries, cluster, main, run, scaled, wait_until
+from harness import binaries, cluster, main, run, scaled, stopped, wait_until
 from http_pages import free_port, metrics, total
 
 SMALL = {"meta": 1, "chunkservers": 1, "copies": 1}
@@ -28,15 +28,6 @@ def as_user(uid):
         yield
     finally:
         os.seteuid(0)
-
-
-@contextlib.contextmanager
-def stopped(pid):
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
 
 
 def stat_needs_no_request(path):

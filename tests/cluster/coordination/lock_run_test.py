@@ -19,21 +19,12 @@ import time
 
 from accounting.books_test import CAIRN, SMALL, assert_fails, cairn
 from coordination.transaction_test import run_manual, started, told
-from harness import cluster, is_running, main, run, scaled, wait_until
+from harness import cluster, is_running, main, run, scaled, stopped, wait_until
 from mounts.lost_session_test import evict
 
 UPDATES = scaled(200, 10_000, "CAIRN_LOCKED_UPDATES")
 # It prints its pid and that of a grandchild, which has left its session and its parent.
 FAMILY = ("sh", "-c", "echo $$ $(setsid tail -f /dev/null >/dev/null 2>&1 & echo $!); read _")
-
-
-@contextlib.contextmanager
-def stopped(pid):
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
 
 
 def family_of(process):

@@ -7,8 +7,8 @@ import subprocess
 import sys
 import time
 
-from caching.cached_names_test import stopped, threads_of
-from harness import cluster, is_running, main, run, wait_until
+from caching.cached_names_test import threads_of
+from harness import cluster, is_running, main, run, stopped, wait_until
 from mounts.mount_test import source, tls_options
 
 CLOSE = "import os, sys; f = os.open(sys.argv[1], os.O_WRONLY); print(flush=True); input(); " \
@@ -141,7 +141,31 @@ def a_killed_mount_exits_although_it_waits_for_a_page_of_an_appender():
                 appender.wait()
 
 
+def an_open_that_timed_out_does_not_keep_the_space_of_a_removed_file():
+    with cluster(meta=1, chunkservers=1, copies=1, trash="off") as c:
+        c.mounts.append(c.root / "impatient")
+        c.mounts[1].mkdir()
+        c.cairn("mount", c.mounts[1], "-o", "timeout=1")
+        there, here = (mount / "file" for mount in c.mounts)
+        writer = subprocess.Popen(["dd", f"of={there}", "bs=64k", "oflag=sync", "status=none"],
+                                  stdin=subprocess.PIPE)
+        writer.stdin.write(os.urandom(1 << 16))
+        writer.stdin.flush()
+        wait_until(lambda: c.chunk_files(1), 20, "the chunk")
+        # The leader registers this open once the writer has answered, which is after its Close.
+        with stopped(c.pid("chunk1")):
+            writer.stdin.write(os.urandom(1 << 16))
+            writer.stdin.flush()
+            wait_until(lambda: here.stat().st_size == 2 << 16, 20, "the buffered write")
+            assert "timed out" in run("cat", here, check=False).stderr
+            time.sleep(1)  # Nothing shows that the Close has arrived.
+        writer.communicate(timeout=60)
+        there.unlink()
+        wait_until(lambda: not c.chunk_files(1), 60, "the space to be freed")
+
+
 if __name__ == "__main__":
     main(killed_processes_are_gone_and_the_mount_resumes,
+         an_open_that_timed_out_does_not_keep_the_space_of_a_removed_file,
          a_killed_mount_exits_although_it_waits_for_a_page_of_an_appender,
          a_second_signal_ends_a_mount_that_cannot_write_back)
