@@ -133,11 +133,16 @@ Result<Entry> AfterRevokedNames(fuse_req_t request, Result<Entry> entry, bool is
   if (!entry || !S_ISDIR(entry->attributes.st_mode)) return entry;
   const InodeId directory(entry->attributes.st_ino);
   KernelLink& link = KernelLinkOf(request);
-  const auto may_restart = [&, thread = KernelLink::CallingThread()] {
-    return is_getattr && !link.retries().IsRetrying(thread) && !link.nodes().HasOffer(thread) &&
-           IsChangingName(thread);
+  LockingCall call = LockingCall::kNone;
+  const auto may_give_up = [&, thread = KernelLink::CallingThread()] {
+    if (is_getattr) call = FindLockingCall(thread);
+    const bool has_retry = !link.retries().IsRetrying(thread) && !link.nodes().HasOffer(thread);
+    return call == LockingCall::kByDescriptor || (call == LockingCall::kByPath && has_retry);
   };
-  ASSIGN_OR_RETURN(const Duration waited, link.expirer().AwaitExpired(directory, may_restart));
+  const Result<Duration> expired = link.expirer().AwaitExpired(directory, may_give_up);
+  if (call != LockingCall::kByDescriptor) RETURN_IF_ERROR(expired);
+  // Attributes without a timeout admit only this call, so the next path waits again.
+  const Duration waited = expired.value_or(std::max(entry->valid, entry->name_valid));
   for (Duration* timeout : {&entry->valid, &entry->name_valid})
     *timeout = std::max(*timeout - waited, Duration::zero());
   return entry;

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <charconv>
 #include <csignal>
+#include <sstream>
 #include <string>
 #include <thread>
 
@@ -36,11 +37,12 @@ ThreadActivity ObserveThread(uint32_t thread) {
                              ReadProcFile(directory + "/schedstat"));
 }
 
-bool IsChangingName(uint32_t thread) {
-  const std::string call = ReadProcFile("/proc/" + std::to_string(thread) + "/syscall");
+LockingCall FindLockingCall(uint32_t thread) {
+  std::istringstream call(ReadProcFile("/proc/" + std::to_string(thread) + "/syscall"));
   int number = -1;
-  if (std::from_chars(call.data(), call.data() + call.size(), number).ec != std::errc())
-    return false;
+  std::string first_argument;
+  std::string second_argument;
+  if (!(call >> number >> first_argument >> second_argument)) return LockingCall::kNone;
   switch (number) {
 #ifdef SYS_open  // Newer architectures have only the *at calls.
     case SYS_open:
@@ -63,9 +65,18 @@ bool IsChangingName(uint32_t thread) {
     case SYS_symlinkat:
     case SYS_unlinkat:
     case SYS_renameat2:
-      return true;
+    case SYS_setxattr:
+    case SYS_lsetxattr:
+    case SYS_removexattr:
+    case SYS_lremovexattr:
+      return LockingCall::kByPath;
+    case SYS_utimensat:
+      return second_argument == "0x0" ? LockingCall::kByDescriptor : LockingCall::kByPath;
+    case SYS_fsetxattr:
+    case SYS_fremovexattr:
+      return LockingCall::kByDescriptor;
     default:
-      return false;
+      return LockingCall::kNone;
   }
 }
 

@@ -22,9 +22,13 @@ ThreadActivity ObserveThread(uint32_t thread);
 // if it is `about_to_wait`, this waits for that, and otherwise returns true.
 bool MayBeInPageFault(uint32_t thread, bool about_to_wait);
 
-// Returns whether the thread waits in a system call that can create, remove or rename a name. The
-// kernel retries all of those after ESTALE. Returns false if the thread is hidden.
-bool IsChangingName(uint32_t thread);
+// The system calls that check a directory's permissions while they hold its lock.
+enum class LockingCall {
+  kNone,          // Any other call, or the thread is hidden.
+  kByPath,        // The kernel retries it after ESTALE.
+  kByDescriptor,  // It resolves no name.
+};
+LockingCall FindLockingCall(uint32_t thread);
 
 // Parses the texts of /proc/THREAD/status and /proc/THREAD/schedstat.
 ThreadActivity ParseThreadActivity(std::string_view status, std::string_view schedstat);
