@@ -13,7 +13,7 @@ from report import Report
 from team_cluster import METASERVERS, SERVER_MBIT, TeamCluster
 from workload import SCRATCH
 
-LOST_WRITES = r"Input/output error|I/O error|were lost|lost writes"
+LOST_WRITES = r"Input/output error|I/O error|were lost|lost writes|aborted: .* lost power"
 # SQLite calls every failed fsync a "disk I/O error".
 NO_SPACE = r"No space left|disk .*is full|disk I/O error|purged"
 
