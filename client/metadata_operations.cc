@@ -145,6 +145,7 @@ Result<v1::EntryResponse> MetadataOperations::FetchEntry(const Identity& who, In
 Result<v1::EntryResponse> MetadataOperations::FetchAttributes(InodeId inode, const Identity* reader,
                                                               std::optional<Deadline> deadline) {
   v1::GetAttributesRequest request;
+  request.set_for_lookup(reader != nullptr);
   if (reader != nullptr && mount_.session.may_open_under_lease()) {
     request.set_wants_token(true);
     *request.mutable_caller() = ToCaller(*reader);
@@ -174,7 +175,7 @@ Result<v1::EntryResponse> MetadataOperations::FindAttributes(InodeId inode,
     if (!entry.has_value()) break;
     if (entry->lease() != v1::LEASE_NONE) return entry;
   } while (backoff.Sleep(deadline));
-  return FetchAttributes(inode);
+  return FetchAttributes(inode, reader);
 }
 
 FileStatePtr MetadataOperations::FindInUse(InodeId inode) const {
@@ -215,7 +216,8 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
   const InodeId inode(found.attributes().inode());
   if (!found.is_inherited()) CacheName(found.also(), parent, name, inode);
   if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such file or directory");
-  if (found.lease() == v1::LEASE_NONE && FindInUse(inode) != nullptr) return FindAttributes(inode);
+  if (found.lease() == v1::LEASE_NONE && FindInUse(inode) != nullptr)
+    return FindAttributes(inode, &who);
   if (found.lease() != v1::LEASE_NONE && !MayBeInherited(parent, name)) {
     PrefetchAfterMiss(who, parent);
   }

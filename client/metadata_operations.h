@@ -64,7 +64,7 @@ class MetadataOperations {
 
   // Checks, without a round trip, that the name is valid and that it may be changed here.
   Status CheckChange(InodeId parent, std::string_view name) const;
-  // With a `reader`, the reply may bring a token to open the file.
+  // With a `reader`, it is part of a lookup, and the reply may bring a token to open the file.
   Result<v1::EntryResponse> FetchAttributes(InodeId inode, const Identity* reader = nullptr,
                                             std::optional<Deadline> deadline = std::nullopt);
   // Returns the entry as programs are to see it, with this mount's uncommitted changes on top.

@@ -82,7 +82,10 @@ Result<bool> DropLink(const v1::Command& command, v1::InodeRecord& inode,
     txn.RemoveInode(inode);
     return false;
   }
-  ASSIGN_OR_RETURN(const std::set<uint64_t> holders, Holders(command, inode, txn));
+  ASSIGN_OR_RETURN(std::set<uint64_t> holders, Holders(command, inode, txn));
+  ASSIGN_OR_RETURN(const SessionId appender,
+                   FindRecoveringSession(txn, InodeId(attributes.inode())));
+  if (appender != SessionId()) holders.insert(appender.value);
   if (holders.empty()) {
     RETURN_IF_ERROR(BeginRemoval(inode, txn));
     return false;

@@ -127,9 +127,14 @@ Status EndAppendRecovery(InodeId inode, MetadataTransaction& txn) {
   return OkStatus();
 }
 
-Result<bool> AwaitsAppendRecovery(const ReadView& view, InodeId inode, SessionId session) {
+Result<SessionId> FindRecoveringSession(const ReadView& view, InodeId inode) {
   ASSIGN_OR_RETURN(const auto row, LoadRow<v1::ExtendRecord>(view, schema::ExtendKey(inode)));
-  return row && session != SessionId() && row->recovering_session() == session.value;
+  return SessionId(row ? row->recovering_session() : 0);
+}
+
+Result<bool> AwaitsAppendRecovery(const ReadView& view, InodeId inode, SessionId session) {
+  ASSIGN_OR_RETURN(const SessionId recovering, FindRecoveringSession(view, inode));
+  return session != SessionId() && recovering == session;
 }
 
 Result<ChunkRuns> ChunksOfExtenders(InodeId inode, const MetadataTransaction& txn) {

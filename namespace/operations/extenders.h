@@ -47,6 +47,8 @@ Status AllowDeferredAppends(InodeId inode, SessionId session, MetadataTransactio
 Status BeginAppendRecovery(InodeId inode, SessionId session, MetadataTransaction& txn);
 Status EndAppendRecovery(InodeId inode, MetadataTransaction& txn);
 Result<bool> AwaitsAppendRecovery(const ReadView& view, InodeId inode, SessionId session);
+// Returns the ended session whose appends the file awaits, or 0.
+Result<SessionId> FindRecoveringSession(const ReadView& view, InodeId inode);
 
 // The chunks past the size that somebody may have written.
 Result<ChunkRuns> ChunksOfExtenders(InodeId inode, const MetadataTransaction& txn);

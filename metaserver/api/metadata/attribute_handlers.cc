@@ -34,6 +34,8 @@ void HandleGetAttributes(const HandlerParts& parts,
     *response.mutable_attributes() = *std::move(removed);
     return call.Reply(response);
   }
+  if (request.for_lookup() && parts.keeper.recovering().IsUnavailable(inode))
+    return call.Reply(*entry);
   if (request.wants_token()) {
     parts.tokens.AddReadToken(call.principal(), call.session(), request.caller(), *entry);
   }

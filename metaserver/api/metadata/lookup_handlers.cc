@@ -63,6 +63,8 @@ void HandleLookup(const HandlerParts& parts,
   *parent.mutable_attributes() = std::move(found->parent);
   parent.set_lease(parent_lease);
   if (!entry->has_attributes()) return call.Reply(*entry);
+  if (call.session() != SessionId() && parts.keeper.recovering().IsUnavailable(found->inode))
+    return call.Reply(*entry);
   if (request.wants_token()) {
     parts.tokens.AddReadToken(call.principal(), call.session(), request.caller(), *entry);
   }
@@ -146,7 +148,7 @@ void HandleReadDirectory(
       parts.tokens.AddReadToken(call.principal(), session, request.caller(), *item.mutable_entry());
     }
     if (!has_writer) continue;
-    if (!parts.keeper.recovering().CheckAvailable({inode}).ok()) {
+    if (parts.keeper.recovering().IsUnavailable(inode)) {
       item.clear_entry();  // Its size is unknown, which must not block the listing.
       continue;
     }

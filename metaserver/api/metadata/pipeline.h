@@ -77,6 +77,15 @@ class RequestPipeline {
   static bool DeferIfPathIsDelegated(const HandlerParts& parts, std::string_view path,
                                      const std::function<void()>& again);
 
+  // A mount's kernel locks the directory during these requests, so they must not wait for the size
+  // of one file. Attributes without a lease are fetched again before a program sees them.
+  template <typename Request>
+  static bool NeedsOnlyName(const Request& request) {
+    if constexpr (std::is_same_v<Request, v1::GetAttributesRequest>) return request.for_lookup();
+    return std::is_same_v<Request, v1::LookupRequest> ||
+           std::is_same_v<Request, v1::UnlinkRequest> || std::is_same_v<Request, v1::RenameRequest>;
+  }
+
   // These return the inodes that the reply depends on, which the request names by number or name.
   static std::vector<InodeId> InodesNamedBy(const ReadView& view, const CommandTargets& targets);
   template <typename Request>
@@ -154,7 +163,8 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
     if (!allowed.ok()) return call->Fail(allowed);
   }
 
-  if (const RecoveringFiles& files = parts.keeper.recovering(); files.has_unavailable()) {
+  const RecoveringFiles& files = parts.keeper.recovering();
+  if (files.has_unavailable() && (*session == SessionId() || !NeedsOnlyName(request))) {
     const Status available =
         files.CheckAvailable(InodesNamedBy(*parts.state.View(), TargetsIn(request)));
     if (!available.ok()) return call->Fail(available);

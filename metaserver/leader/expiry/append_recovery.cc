@@ -78,7 +78,6 @@ void AppendRecovery::FetchRecords(std::span<Attempt> attempts) {
   left->Wait();
 }
 
-// If the chunk or its group is lost, the file keeps its size, and reading its end fails (rule C10).
 Result<bool> AppendRecovery::StartFetch(Attempt& attempt, std::function<void()> done) {
   ASSIGN_OR_RETURN(const auto file, FindInodeRow(*state_.View(), InodeId(attempt.command.inode())));
   if (!file) return false;
@@ -93,19 +92,27 @@ Result<bool> AppendRecovery::StartFetch(Attempt& attempt, std::function<void()> 
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, maps_.Get());
   ASSIGN_OR_RETURN(const v1::PlacementGroup* group,
                    AddressChunk(*map, file->file().layout(), chunk));
+  attempt.command.set_is_chunk_lost(group == nullptr);
   if (group == nullptr) return false;
   const v1::Member* primary = PrimaryOf(*group);
   const v1::ServerRecord* server =
       primary == nullptr ? nullptr : map->FindServer(ServerId(primary->server()));
   if (server == nullptr)
     return Fail(ErrorCode::kUnavailable, "placement group {} has no primary", group->id());
-  fetch_(*server, request, Deadline::After(kFetchAppendTimeout),
-         [&attempt, done = std::move(done)](const Result<v1::MapChunkResponse>& reply) {
-           if (reply) *attempt.command.mutable_record() = reply->append();
-           if (!reply && reply.error().code() != ErrorCode::kIoError)
-             attempt.status = reply.error();
-           done();
-         });
+  // An upper layer has only the chunks that were written since it began.
+  const bool must_exist = file->file().layers().base() == 0;
+  auto take_reply = [&attempt, must_exist, done = std::move(done)](const auto& reply) {
+    if (reply) {
+      *attempt.command.mutable_record() = reply->append();
+      attempt.command.set_is_chunk_lost(reply->absent() && must_exist);
+    } else if (reply.error().code() == ErrorCode::kIoError) {
+      attempt.command.set_is_chunk_lost(true);
+    } else {
+      attempt.status = reply.error();
+    }
+    done();
+  };
+  fetch_(*server, request, Deadline::After(kFetchAppendTimeout), std::move(take_reply));
   return true;
 }
 
@@ -122,6 +129,9 @@ void AppendRecovery::Commit(std::span<Attempt> attempts) {
       if (outcome && outcome->changed()) {
         LOG_INFO("synced appends recovered inode={} session={} size={}", attempt.command.inode(),
                  attempt.command.session(), attempt.command.record().size());
+      }
+      if (attempt.status.ok() && attempt.command.is_chunk_lost()) {
+        LOG_ERROR("synced appends may be lost with their chunk inode={}", attempt.command.inode());
       }
       left->Done();
     });

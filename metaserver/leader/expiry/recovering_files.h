@@ -32,6 +32,9 @@ class RecoveringFiles {
   bool has_unavailable() const { return has_unavailable_; }
   // Returns kUnavailable for such a file, which makes a mount retry until its timeout.
   Status CheckAvailable(const std::vector<InodeId>& inodes) const;
+  bool IsUnavailable(InodeId inode) const {
+    return has_unavailable() && !CheckAvailable({inode}).ok();
+  }
 
  private:
   ReplicatedState& state_;

@@ -39,9 +39,10 @@ bool LeaseTable::GoesAheadAsWriter(const Operation& operation, Object& object) {
 
 bool LeaseTable::MayBegin(const Operation& operation, const Object& object) {
   if (operation.range) return object.changers.empty() && InTheWayOfRange(operation, object).empty();
+  const bool only_changes_names = operation.removes && operation.session != SessionId();
   const bool clear =
       std::all_of(object.holders.begin(), object.holders.end(), [&](const Holder& holder) {
-        return holder.session == operation.session ||
+        return holder.session == operation.session || (holder.has_ended && only_changes_names) ||
                (operation.flushes && holder.keeps == v1::LEASE_NONE &&
                 WaitsToFlush(object, holder.session));
       });
@@ -434,7 +435,12 @@ void LeaseTable::Drop(SessionId session, const std::set<InodeId>& kept) {
   }
   if (const auto leases = sessions_.find(session); leases != sessions_.end()) {
     for (const InodeId inode : std::vector(leases->second.begin(), leases->second.end())) {
-      if (!is_kept(inode)) Lower(session, inode, v1::LEASE_NONE, ready);
+      if (is_kept(inode)) {
+        Find(objects_.at(inode), session)->has_ended = true;
+        Wake(inode, ready);
+      } else {
+        Lower(session, inode, v1::LEASE_NONE, ready);
+      }
     }
     if (kept.empty()) sessions_.erase(session);
   }

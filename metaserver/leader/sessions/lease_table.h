@@ -110,7 +110,8 @@ class LeaseTable {
   // The inode is gone, and was held open by nobody. It changes no more: nobody has to hear of it.
   void Forget(InodeId inode);
   // The session has ended, and nothing it wrote can arrive any more (rule L1).
-  // Its write leases on `kept` last until a later call, and requests for them go on waiting.
+  // Its write leases on `kept` last until a later call, and requests for them go on waiting,
+  // except for a mount's unlink or rename, which does not depend on the contents.
   void Drop(SessionId session, const std::set<InodeId>& kept = {});
 
   // The session waits for chunkservers, so the time for its answers to recalls begins anew.
@@ -219,6 +220,7 @@ class LeaseTable {
     v1::LeaseMode keeps = v1::LEASE_WRITE;  // once it has answered the recalls under way
     Leases::iterator age;
     uint64_t delegation = 0;  // The inode is delegated while the delegation of this number lasts.
+    bool has_ended = false;   // Drop() has kept this lease.
   };
   struct Operation {
     SessionId session;

@@ -83,7 +83,12 @@ Result<v1::Outcome> RecoverAppends(const v1::Command& command, MetadataTransacti
   ASSIGN_OR_RETURN(v1::InodeRecord file, LoadInode(txn, id));
   const Result<bool> cut = CutForTheGone(file, txn);
   if (!cut && cut.error().code() != ErrorCode::kBusy) return Fail(cut.error());
-  if (cut.value_or(false)) txn.StoreInode(file);
+  // A replica that returns later must not make the shorter file look complete.
+  if (appends.is_chunk_lost()) {
+    v1::Attributes& attributes = *file.mutable_attributes();
+    attributes.links() == 0 ? file.set_has_lost_writes(true) : attributes.set_is_incomplete(true);
+  }
+  if (cut.value_or(false) || appends.is_chunk_lost()) txn.StoreInode(file);
   if (has_grown) txn.NoteEvent(v1::CHANGE_ABANDONED, file);
   RETURN_IF_ERROR(ReleaseHolder(id, session, txn));
   v1::Outcome outcome;

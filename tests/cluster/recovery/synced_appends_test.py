@@ -1,9 +1,11 @@
 """No synced append is lost if its mount ends before it has committed the size (rule L5)."""
 
 import contextlib
+import functools
 import itertools
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -13,6 +15,7 @@ from harness import binaries, cluster, is_running, main, run, wait_until
 from mounts.lost_session_test import asleep, evict, silent_until_its_session_ends
 from recovery.backup_test import log_of, mount_again
 from recovery.rebuild_test import kill_metaservers, place, rebuild, start_empty
+from replication.repair_test import server_id
 
 # A separate process holds the files, because each child of the test would flush them.
 WRITER = """
@@ -70,9 +73,9 @@ def try_snapshot(directory, name):
     return result.returncode == 0
 
 
-def primary_of(c, path):
+def members_of(c, path):
     where = json.loads(c.cairn("where", path, "--json").stdout)
-    return where["chunks"][-1]["members"][0]["server"]
+    return [member["server"] for member in where["chunks"][-1]["members"]]
 
 
 def mount_leader_and_primary_die_in_any_order():
@@ -81,7 +84,7 @@ def mount_leader_and_primary_die_in_any_order():
             c.wait_healthy()
             with contextlib.closing(Logs(c.mount / f"round{number}")) as logs:
                 victims = {"client": 1, "meta": c.leader(),
-                           "chunk": primary_of(c, c.mounts[1] / logs.names[0])}
+                           "chunk": members_of(c, c.mounts[1] / logs.names[0])[0]}
                 for position, kind in enumerate(order):
                     if position <= order.index("client"):
                         logs.append(100, 4096, 9000, 17)
@@ -153,6 +156,50 @@ def the_shorter_file_is_never_shown_while_its_chunkservers_are_down():
         logs.check(other)
 
 
+def a_file_of_unknown_size_does_not_block_its_directory():
+    with cluster(mounts=2) as c:
+        c.wait_healthy()
+        other = c.mounts[1] / "logs"
+        with contextlib.closing(Logs(c.mount / "logs", 3)) as logs:
+            logs.append(100, 5000)
+            for name in ("client1", "chunk1", "chunk2", "chunk3"):
+                os.kill(c.pid(name), signal.SIGKILL)
+        assert len(os.listdir(other)) == 3
+        waiting = subprocess.Popen(["stat", "-c%s", other / "0"], stdout=subprocess.PIPE)
+        run("timeout", 30, "sh", "-ec", "unlink 1; mv 2 moved; echo text > new; mv moved 2",
+            cwd=other)
+        assert waiting.poll() is None
+        c.up()
+        assert int(waiting.communicate(timeout=60)[0]) == len(logs.contents)
+        wait_until(lambda: recoveries(c) == 3 or "logs/1" in cairn("trash", "ls", other), 30,
+                   "the removed file to reach the trash")
+        cairn("trash", "restore", other / "1")
+        logs.check(other.parent)
+
+
+def a_file_whose_last_chunk_is_lost_is_marked_incomplete():
+    with cluster(mounts=2, chunkservers=4, copies=2) as c:
+        c.wait_healthy()
+        numbers = {server_id(c, number): number for number in range(1, 5)}
+        with contextlib.closing(Logs(c.mount / "logs")) as logs:
+            servers = members_of(c, c.mount / logs.names[0])
+            logs.append(100, 5000)
+            for name in ("client1", *(f"chunk{numbers[server]}" for server in servers)):
+                os.kill(c.pid(name), signal.SIGKILL)
+
+        def give_up(server):
+            result = c.cairn("server", "remove", server, check=False)
+            if groups := re.search(r"--give-up (\d+)", result.stderr):
+                result = c.cairn("server", "remove", server, "--give-up", groups[1], check=False)
+            return result.returncode == 0
+
+        for server in servers:
+            wait_until(functools.partial(give_up, server), 60, "the server to be removed")
+        assert (c.mounts[1] / logs.names[0]).stat().st_size >= 5000
+        listed = run(binaries() / "cairn", "sync", "--list-incomplete", c.mounts[1], check=False)
+        assert logs.names[0] in listed.stdout, listed
+
+
 def a_rebuild_recovers_them():
     with hand_made_cluster(chunkservers=3, copies=3) as c:
         c.wait_healthy()
@@ -174,4 +221,6 @@ def a_rebuild_recovers_them():
 if __name__ == "__main__":
     main(mount_leader_and_primary_die_in_any_order, snapshots_and_the_trash_have_them,
          an_evicted_mount_has_lost_nothing, a_suspended_writer_continues_its_log,
-         the_shorter_file_is_never_shown_while_its_chunkservers_are_down, a_rebuild_recovers_them)
+         the_shorter_file_is_never_shown_while_its_chunkservers_are_down,
+         a_file_of_unknown_size_does_not_block_its_directory,
+         a_file_whose_last_chunk_is_lost_is_marked_incomplete, a_rebuild_recovers_them)

@@ -29,8 +29,9 @@ class RecoveringFilesTest : public ServiceTest {
     service_->keeper().ShutOut(SessionId(writer_), [](const Status& status) { RequireOk(status); });
     service_->keeper().TendLeases(UINT64_MAX);
   }
-  v1::InodeRecord Recover() {
+  v1::InodeRecord Recover(bool is_chunk_lost = false) {
     v1::Command command;
+    command.mutable_recover_appends()->set_is_chunk_lost(is_chunk_lost);
     command.mutable_recover_appends()->set_inode(inode_);
     command.mutable_recover_appends()->set_session(writer_);
     *command.mutable_recover_appends()->mutable_record() = record_;
@@ -88,6 +89,12 @@ TEST_F(RecoveringFilesTest, AFileWhoseChunkIsUnavailableIsRefused) {
   files().SetUnavailable({{InodeId(inode_), Status(Code::kUnavailable, "no primary")}});
   EXPECT_EQ(CodeOf(Lookup("log")), Code::kUnavailable);
   EXPECT_EQ(CodeOf(Lookup("other")), Code::kNotFound);
+}
+
+TEST_F(RecoveringFilesTest, RuleL5AFileWhoseChunkIsLostBecomesIncomplete) {
+  record_.Clear();
+  EvictWriter();
+  EXPECT_TRUE(Recover(/*is_chunk_lost=*/true).attributes().is_incomplete());
 }
 
 TEST_F(RecoveringFilesTest, ARecordOfAnotherSessionIsIgnored) {
