@@ -5,10 +5,8 @@ CAIRN_LOCKED_UPDATES sets how many updates the five workers make.
 
 import collections
 import concurrent.futures
-import contextlib
 import itertools
 import json
-import os
 import pathlib
 import random
 import shutil
