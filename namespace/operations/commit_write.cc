@@ -131,8 +131,7 @@ Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWrite
   ASSIGN_OR_RETURN(const bool cut, EndIntentIfLast(request, inode, txn));
   const bool lost = request.has_lost_writes() && *limit > 0 &&
                     txn.state().cluster_version() >= kDeletionsClusterVersion;
-  if (lost)
-    attributes.links() == 0 ? inode.set_has_lost_writes(true) : attributes.set_is_incomplete(true);
+  if (lost) MarkIncomplete(inode);
   const bool changed = added || grew || counted || cut || strips || was_read || lost;
   if (!changed && !request.has_modify_time()) return outcome;
 

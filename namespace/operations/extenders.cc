@@ -137,6 +137,11 @@ Result<bool> AwaitsAppendRecovery(const ReadView& view, InodeId inode, SessionId
   return session != SessionId() && recovering == session;
 }
 
+void MarkIncomplete(v1::InodeRecord& file) {
+  file.mutable_attributes()->set_is_incomplete(true);
+  if (file.attributes().links() == 0) file.set_has_lost_writes(true);
+}
+
 Result<ChunkRuns> ChunksOfExtenders(InodeId inode, const MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(auto row, LoadRow<v1::ExtendRecord>(txn, schema::ExtendKey(inode)));
   return row ? std::move(*row->mutable_runs()) : ChunkRuns();

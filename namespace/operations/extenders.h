@@ -50,6 +50,10 @@ Result<bool> AwaitsAppendRecovery(const ReadView& view, InodeId inode, SessionId
 // Returns the ended session whose appends the file awaits, or 0.
 Result<SessionId> FindRecoveringSession(const ReadView& view, InodeId inode);
 
+// Records that the file has lost writes (decision 0062). A removed one keeps the mark when it is
+// restored from the trash.
+void MarkIncomplete(v1::InodeRecord& file);
+
 // The chunks past the size that somebody may have written.
 Result<ChunkRuns> ChunksOfExtenders(InodeId inode, const MetadataTransaction& txn);
 

@@ -8,10 +8,19 @@
 
 namespace cairn {
 
+bool ChangesOnlyMetadata(const v1::Command& command) {
+  if (!command.has_set_attributes()) return command.has_link() || command.has_set_xattr();
+  const v1::SetAttributesRequest& set = command.set_attributes();
+  return (set.has_mode() || set.has_uid() || set.has_gid()) && !set.has_size() &&
+         !set.has_modify_time() && !set.modify_time_now();
+}
+
 void Proposer::RecallAndPropose(SessionId session, v1::Command command, Done done) {
   std::vector<InodeId> inodes = InodesChangedBy(command);
   const auto shared = std::make_shared<Done>(std::move(done));
-  leases_.BeginChange(
+  const auto begin =
+      ChangesOnlyMetadata(command) ? &LeaseTable::BeginMetadataChange : &LeaseTable::BeginChange;
+  (leases_.*begin)(
       session, std::move(inodes),
       [this, command = std::move(command), shared](auto change) mutable {
         Propose(std::move(command), std::move(*shared), std::move(change));

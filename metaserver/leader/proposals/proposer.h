@@ -11,6 +11,9 @@
 
 namespace cairn {
 
+// Returns whether the command changes an existing file without regard to its size and contents.
+bool ChangesOnlyMetadata(const v1::Command& command);
+
 // Thread-safe. No call waits: each continues in `done`.
 class Proposer {
  public:

@@ -39,10 +39,11 @@ bool LeaseTable::GoesAheadAsWriter(const Operation& operation, Object& object) {
 
 bool LeaseTable::MayBegin(const Operation& operation, const Object& object) {
   if (operation.range) return object.changers.empty() && InTheWayOfRange(operation, object).empty();
-  const bool only_changes_names = operation.removes && operation.session != SessionId();
+  const bool ignores_contents =
+      (operation.removes || operation.is_metadata) && operation.session != SessionId();
   const bool clear =
       std::all_of(object.holders.begin(), object.holders.end(), [&](const Holder& holder) {
-        return holder.session == operation.session || (holder.has_ended && only_changes_names) ||
+        return holder.session == operation.session || (holder.has_ended && ignores_contents) ||
                (operation.flushes && holder.keeps == v1::LEASE_NONE &&
                 WaitsToFlush(object, holder.session));
       });
@@ -147,6 +148,15 @@ void LeaseTable::BeginChange(SessionId session, std::vector<InodeId> inodes,
                              std::function<void(Change)> go, Refuse refuse) {
   Begin({.session = session,
          .inodes = std::move(inodes),
+         .go = std::move(go),
+         .refuse = std::move(refuse)});
+}
+
+void LeaseTable::BeginMetadataChange(SessionId session, std::vector<InodeId> inodes,
+                                     std::function<void(Change)> go, Refuse refuse) {
+  Begin({.session = session,
+         .inodes = std::move(inodes),
+         .is_metadata = true,
          .go = std::move(go),
          .refuse = std::move(refuse)});
 }

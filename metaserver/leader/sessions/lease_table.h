@@ -70,6 +70,9 @@ class LeaseTable {
   using Refuse = std::function<void(Status)>;
   void BeginChange(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go,
                    Refuse refuse = nullptr);
+  // The same for a change that neither reads nor changes the contents, size or times of a file.
+  void BeginMetadataChange(SessionId session, std::vector<InodeId> inodes,
+                           std::function<void(Change)> go, Refuse refuse);
   // The same for a change that finds some of `inodes` by name. No other session's change of them
   // is under way meanwhile, so the names stand for what `go` sees.
   void BeginRemoval(SessionId session, std::vector<InodeId> inodes, std::function<void(Change)> go,
@@ -111,7 +114,7 @@ class LeaseTable {
   void Forget(InodeId inode);
   // The session has ended, and nothing it wrote can arrive any more (rule L1).
   // Its write leases on `kept` last until a later call, and requests for them go on waiting,
-  // except for a mount's unlink or rename, which does not depend on the contents.
+  // except for a mount's removals and metadata changes, which do not depend on the contents.
   void Drop(SessionId session, const std::set<InodeId>& kept = {});
 
   // The session waits for chunkservers, so the time for its answers to recalls begins anew.
@@ -228,6 +231,7 @@ class LeaseTable {
     bool alone = false;           // it begins when no other is under way, and lets none begin
     bool flushes = false;         // it brings out what the session has written
     bool removes = false;         // It was begun by BeginRemoval.
+    bool is_metadata = false;     // It was begun by BeginMetadataChange.
     bool is_patient = false;      // It was begun by BeginPatientChange.
     size_t begun = 0;             // of the inodes
     // BeginWritingRange sets these two. `*shares` is decided when the operation begins.

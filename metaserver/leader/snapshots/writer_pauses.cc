@@ -119,14 +119,19 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
   }
 
   Status Blame(SessionId session, std::string_view fault) const {
-    const v1::SessionRecord row =
+    const std::optional<v1::SessionRecord> row =
         LoadRow<v1::SessionRecord>(*parts_.state.View(), schema::SessionKey(session))
-            .value_or(std::nullopt)
-            .value_or(v1::SessionRecord());
+            .value_or(std::nullopt);
+    if (!row) {
+      return Status::Error(ErrorCode::kTextBusy,
+                           "a mount that has ended (session {}) may have pending writes in the "
+                           "directory; retry when they have been recovered from the chunkservers",
+                           session);
+    }
     return Status::Error(
         ErrorCode::kTextBusy,
         "the mount {} on {} (session {}) may have pending writes in the directory, and {}",
-        Printable(row.mount_point()), Printable(row.host()), session, fault);
+        Printable(row->mount_point()), Printable(row->host()), session, fault);
   }
 
   void EndTry() {

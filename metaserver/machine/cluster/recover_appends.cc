@@ -84,10 +84,7 @@ Result<v1::Outcome> RecoverAppends(const v1::Command& command, MetadataTransacti
   const Result<bool> cut = CutForTheGone(file, txn);
   if (!cut && cut.error().code() != ErrorCode::kBusy) return Fail(cut.error());
   // A replica that returns later must not make the shorter file look complete.
-  if (appends.is_chunk_lost()) {
-    v1::Attributes& attributes = *file.mutable_attributes();
-    attributes.links() == 0 ? file.set_has_lost_writes(true) : attributes.set_is_incomplete(true);
-  }
+  if (appends.is_chunk_lost()) MarkIncomplete(file);
   if (cut.value_or(false) || appends.is_chunk_lost()) txn.StoreInode(file);
   if (has_grown) txn.NoteEvent(v1::CHANGE_ABANDONED, file);
   RETURN_IF_ERROR(ReleaseHolder(id, session, txn));

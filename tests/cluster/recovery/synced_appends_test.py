@@ -70,6 +70,7 @@ def try_snapshot(directory, name):
     """A snapshot is refused if it has to wait long for the lease of a dead writer."""
     result = run(binaries() / "cairn", "snapshot", "create", directory, name, check=False)
     assert result.returncode == 0 or "may have pending writes" in result.stderr, result
+    assert "the mount  on" not in result.stderr, result
     return result.returncode == 0
 
 
@@ -168,6 +169,9 @@ def a_file_of_unknown_size_does_not_block_its_directory():
         waiting = subprocess.Popen(["stat", "-c%s", other / "0"], stdout=subprocess.PIPE)
         run("timeout", 30, "sh", "-ec", "unlink 1; mv 2 moved; echo text > new; mv moved 2",
             cwd=other)
+        # With fs.protected_hardlinks, the kernel stats a file before a link unless it is set-uid.
+        run("timeout", 30, sys.executable, "-c",
+            "import os; os.chmod('2', 0o4640); os.link('2', 'link'); os.unlink('link')", cwd=other)
         assert waiting.poll() is None
         c.up()
         assert int(waiting.communicate(timeout=60)[0]) == len(logs.contents)
@@ -177,7 +181,7 @@ def a_file_of_unknown_size_does_not_block_its_directory():
         logs.check(other.parent)
 
 
-def a_file_whose_last_chunk_is_lost_is_marked_incomplete():
+def a_file_whose_last_chunk_is_lost_is_marked_incomplete(is_removed=False):
     with cluster(mounts=2, chunkservers=4, copies=2) as c:
         c.wait_healthy()
         numbers = {server_id(c, number): number for number in range(1, 5)}
@@ -186,6 +190,8 @@ def a_file_whose_last_chunk_is_lost_is_marked_incomplete():
             logs.append(100, 5000)
             for name in ("client1", *(f"chunk{numbers[server]}" for server in servers)):
                 os.kill(c.pid(name), signal.SIGKILL)
+        if is_removed:
+            (c.mounts[1] / logs.names[0]).unlink()
 
         def give_up(server):
             result = c.cairn("server", "remove", server, check=False)
@@ -195,9 +201,19 @@ def a_file_whose_last_chunk_is_lost_is_marked_incomplete():
 
         for server in servers:
             wait_until(functools.partial(give_up, server), 60, "the server to be removed")
-        assert (c.mounts[1] / logs.names[0]).stat().st_size >= 5000
+        path = c.mounts[1] / logs.names[0]
+        if is_removed:
+            wait_until(lambda: "synced appends may be lost" in log_of(c, f"meta{c.leader()}"), 60,
+                       "the recovery to give up")
+            restored = run(binaries() / "cairn", "trash", "restore", path, check=False)
+            assert "incomplete" in restored.stdout + restored.stderr, restored
+        assert path.stat().st_size >= 5000
         listed = run(binaries() / "cairn", "sync", "--list-incomplete", c.mounts[1], check=False)
         assert logs.names[0] in listed.stdout, listed
+
+
+def a_removed_file_whose_last_chunk_is_lost_is_restored_as_incomplete():
+    a_file_whose_last_chunk_is_lost_is_marked_incomplete(is_removed=True)
 
 
 def a_rebuild_recovers_them():
@@ -223,4 +239,5 @@ if __name__ == "__main__":
          an_evicted_mount_has_lost_nothing, a_suspended_writer_continues_its_log,
          the_shorter_file_is_never_shown_while_its_chunkservers_are_down,
          a_file_of_unknown_size_does_not_block_its_directory,
-         a_file_whose_last_chunk_is_lost_is_marked_incomplete, a_rebuild_recovers_them)
+         a_file_whose_last_chunk_is_lost_is_marked_incomplete,
+         a_removed_file_whose_last_chunk_is_lost_is_restored_as_incomplete, a_rebuild_recovers_them)
