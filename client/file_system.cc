@@ -310,6 +310,10 @@ class Mount final : public MountedFileSystem {
     return RunLeased(
         file, [&](FileHandle& handle) { return range_operations_.Seek(handle, offset, whence); });
   }
+  Status FindOrigins(const OpenFilePtr& file, FileOrigins& origins) override {
+    return RunLeased(
+        file, [&](FileHandle& handle) { return range_operations_.FindOrigins(handle, origins); });
+  }
   Result<uint64_t> CopyRange(uint32_t uid, const FileRange& from, const OpenFilePtr& to,
                              uint64_t offset) override {
     return RunLeased(from.file, [&](FileHandle& source) {

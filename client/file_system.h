@@ -19,6 +19,7 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/mount_location.h"
+#include "common/mount_request.h"
 #include "common/status.h"
 #include "namespace/limits.h"
 #include "rpc/address.h"
@@ -352,6 +353,10 @@ class MountedFileSystem {
   // Implements lseek(2) with SEEK_DATA or SEEK_HOLE. Returns kBeyondEnd if no match follows or
   // `offset` is outside the file.
   virtual Result<uint64_t> Seek(const OpenFilePtr& file, uint64_t offset, int whence) = 0;
+  // Answers kOriginsRequest (common/mount_request.h).
+  virtual Status FindOrigins(const OpenFilePtr& /*file*/, FileOrigins& /*origins*/) {
+    return {ErrorCode::kNotSupported, "the file has no frozen layers"};
+  }
   struct FileRange {
     OpenFilePtr file;
     uint64_t offset = 0;

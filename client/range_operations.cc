@@ -10,6 +10,7 @@
 #include "common/block_range.h"
 #include "common/cluster_version.h"
 #include "common/logging.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn::client {
 
@@ -152,6 +153,13 @@ Result<uint64_t> RangeOperations::Seek(FileHandle& handle, uint64_t offset, int 
   if (whence == SEEK_DATA) return SeekData(handle.file(), offset);
   if (whence == SEEK_HOLE) return SeekHole(handle.file(), offset);
   return Fail(ErrorCode::kInvalidArgument, "invalid lseek whence {}", whence);
+}
+
+Status RangeOperations::FindOrigins(FileHandle& handle, FileOrigins& origins) {
+  RETURN_IF_ERROR(files_.PrepareRead(handle.file()));
+  if (!IsInSnapshot(handle.inode) || handle.writer().HasInlineData())
+    return {ErrorCode::kNotSupported, "the file has no frozen layers"};
+  return holes_.FindOrigins(handle.writer(), origins);
 }
 
 Result<uint64_t> RangeOperations::CopyThrough(uint32_t uid, const Source& from, FileHandle& to,

@@ -25,6 +25,7 @@ class RangeOperations {
 
   Status Allocate(uint32_t uid, FileHandle& handle, int mode, uint64_t offset, uint64_t length);
   Result<uint64_t> Seek(FileHandle& handle, uint64_t offset, int whence);
+  Status FindOrigins(FileHandle& handle, FileOrigins& origins);
   Result<uint64_t> CopyRange(uint32_t uid, const Source& from, FileHandle& to, uint64_t offset);
 
  private:

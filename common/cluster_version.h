@@ -52,6 +52,8 @@ inline constexpr uint32_t kDefaultQuotasClusterVersion = 4;
 // From this version on a synced append needs no commit, journals may be inline, and small files are
 // committed in batches (decisions 0067 and 0068).
 inline constexpr uint32_t kFewerCommitsClusterVersion = 4;
+// From this version on directories may have mirrors (decision 0069).
+inline constexpr uint32_t kMirrorsClusterVersion = 4;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

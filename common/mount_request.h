@@ -119,6 +119,21 @@ inline constexpr char kFailureAttribute[] = "user.cairn.failure";
 // EOPNOTSUPP: the cluster's version has no tokens.
 inline constexpr unsigned kLockTokenRequest = _IOR(0xCA, 0x51, uint64_t);
 
+// This ioctl(2) on a file in a snapshot says from which layers its bytes come, from `offset` on and
+// for at least one block. Two snapshots of a file are equal where their known layers are
+// (decision 0069). EOPNOTSUPP: the file has no layers. Later releases keep this layout.
+struct FileOrigins {
+  static constexpr uint64_t kUnknownLayer = UINT64_MAX;
+  struct Run {
+    uint64_t end = 0;    // It begins where the previous one ends.
+    uint64_t layer = 0;  // 0 for a hole.
+  };
+  uint64_t offset = 0;
+  uint64_t count = 0;
+  std::array<Run, 1000> runs{};
+};
+inline constexpr unsigned kOriginsRequest = _IOWR(0xCA, 0x54, FileOrigins);
+
 // Reading one of these attributes, with a number of milliseconds appended, observes the mount for
 // that long and yields a v1::MountReport. The second also probes all servers. They need no open(2),
 // and so work without a metaserver. EBUSY: the user has too many observations running.

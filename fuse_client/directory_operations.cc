@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "common/shown_inode.h"
 #include "fuse_client/directory_stream.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
@@ -72,6 +73,13 @@ size_t AppendPlus(fuse_req_t request, char* to, size_t room, const DirectoryItem
                                 static_cast<off_t>(item.cookie));
 }
 
+// The entries of a directory belong to its inode series.
+dev_t InodeSeriesOf(fuse_req_t request, InodeId directory) {
+  if (directory.value < shown_inode::kIdsPerSlot) return 0;  // It is in no snapshot.
+  const Result<Entry> entry = FileSystemOf(request).GetAttributes(directory);
+  return entry ? entry->attributes.st_dev : 0;
+}
+
 void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
                fuse_file_info* file, bool attributes) {
   DeletionsOf(request).OnListed(KernelLink::CallingThread(), InodeOf(inode));
@@ -81,7 +89,11 @@ void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
   Identity caller = CallerOf(request);
   caller.keeps_access_time = (stream->open_flags() & O_NOATIME) != 0;
   ListingGrants grants(request, InodeOf(inode));
-  const auto append = [&](char* to, size_t room, const DirectoryItem& item) {
+  const dev_t series = InodeSeriesOf(request, InodeOf(inode));
+  DirectoryItem in_series;
+  const auto append = [&](char* to, size_t room, const DirectoryItem& listed) {
+    if (series != 0) (in_series = listed).attributes.st_dev = series;
+    const DirectoryItem& item = series != 0 ? in_series : listed;
     return attributes ? AppendPlus(request, to, room, item, grants)
                       : AppendPlain(request, to, room, item);
   };

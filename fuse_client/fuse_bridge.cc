@@ -125,7 +125,7 @@ fuse_entry_param EntryParameters(const struct stat& attributes) {
   fuse_entry_param parameters{};
   parameters.ino = attributes.st_ino;
   parameters.attr = attributes;
-  parameters.attr.st_ino = ToShownInode(attributes.st_ino);
+  parameters.attr.st_ino = ToShownInode(attributes.st_ino, attributes.st_dev);
   return parameters;
 }
 

@@ -121,6 +121,15 @@ void AnswerLockTokenRequest(fuse_req_t request, const fuse_file_info* file) {
   }
 }
 
+void AnswerOriginsRequest(fuse_req_t request, const fuse_file_info* file, const void* input) {
+  FileOrigins origins;
+  std::memcpy(&origins, input, sizeof(origins));
+  const Status found = FileSystemOf(request).FindOrigins(FileOf(file), origins);
+  if (!found.ok()) return ReplyStatus(request, found);
+  fuse_reply_ioctl(request, 0, &origins,
+                   offsetof(FileOrigins, runs) + origins.count * sizeof(FileOrigins::Run));
+}
+
 void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_file_info* file,
            unsigned flags, const void* input, size_t input_size, size_t) {
   if (command == kCallRequest && (flags & FUSE_IOCTL_DIR) != 0 && input_size == sizeof(MountCall)) {
@@ -130,6 +139,10 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
   }
   if (command == kLockTokenRequest && (flags & FUSE_IOCTL_DIR) == 0) {
     return AnswerLockTokenRequest(request, file);
+  }
+  if (command == kOriginsRequest && (flags & FUSE_IOCTL_DIR) == 0 &&
+      input_size == sizeof(FileOrigins)) {
+    return AnswerOriginsRequest(request, file, input);
   }
   if (command == kBeginScopeRequest && input_size == sizeof(ScopeRequest))
     return BeginScope(request, InodeOf(inode), file, (flags & FUSE_IOCTL_DIR) != 0, input);

@@ -26,7 +26,7 @@ StatxOut StatxFrom(const Entry& entry, double valid_seconds) {
   to.uid = from.st_uid;
   to.gid = from.st_gid;
   to.mode = static_cast<uint16_t>(from.st_mode);
-  to.inode = ToShownInode(from.st_ino);
+  to.inode = ToShownInode(from.st_ino, from.st_dev);
   to.size = static_cast<uint64_t>(from.st_size);
   to.blocks = static_cast<uint64_t>(from.st_blocks);
   to.access_time = TimeFrom(from.st_atim);

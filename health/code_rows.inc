@@ -42,3 +42,5 @@
 {"TRASH_PURGED_EARLY", "warning", "", "Free space, add disks or shorten retention.", "Space is low, so the trash is purged early", true},
 {"TASK_STUCK", "warning", "", "Check the metaserver's disk, and search its log for 'task failed'. Restart it if the task does not recover.", "A metaserver's background task has hung or kept failing for 5 minutes", false},
 {"SNAPSHOT_MISSED", "warning", "", "Fix the cause. The schedule retries automatically. Manual: operations/snapshots.md", "Scheduled snapshot creation or pruning failed", true},
+{"MIRROR_BEHIND", "warning", "", "Check the job that runs 'cairn mirror run'. If the mirror is obsolete, 'cairn mirror rm' frees its snapshots.", "The last good backup of a mirror is older than its '--max-lag'", true},
+{"MIRROR_DIFFERS", "warning", "", "Find out what changed the target, then run 'cairn mirror verify --repair'.", "The target of a mirror differs from its snapshot", true},

@@ -47,6 +47,8 @@ enum class HealthCode {
   kTrashPurgedEarly,
   kTaskStuck,
   kSnapshotMissed,
+  kMirrorBehind,
+  kMirrorDiffers,
 };
 
 }  // namespace cairn

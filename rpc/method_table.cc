@@ -63,6 +63,9 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::FILES_REMOVE_SNAPSHOT:     return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_DIFF_SNAPSHOTS:      return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_SCHEDULE_SNAPSHOTS:  return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_LIST_MIRRORS:        return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_SET_MIRROR:          return {kMounts | kLocalUsers, kLeader};
+    case v1::FILES_ADVANCE_MIRROR:      return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_CLONE:               return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_LIST_TREE_JOBS:      return {kMounts | kLocalUsers, kLeader};
     case v1::FILES_CANCEL_TREE_JOB:     return {kMounts | kLocalUsers, kLeader};

@@ -76,6 +76,11 @@ COVERED_BY = {
         "tests/metaserver/machine/trash/trash_keeper_test.cc"),
     "metaserver/leader/access/snapshot_rights.cc":
         "tests/metaserver/api/metadata/snapshot_handlers_test.cc",
+    **dict.fromkeys(
+        ["metaserver/leader/snapshots/mirror_status.cc",
+         "metaserver/machine/snapshots/mirror_rows.cc",
+         "metaserver/reports/health/mirror_health.cc"],
+        "tests/metaserver/api/metadata/mirror_handlers_test.cc"),
     "metaserver/reports/health/schedule_health.cc":
         "tests/metaserver/leader/snapshots/schedules_test.cc",
     "metaserver/machine/snapshots/clone_file.cc":

@@ -252,20 +252,26 @@ bool ChunkClient::ReadsLocally(const ChunkFile& file, uint32_t index) const {
 
 Result<std::vector<bool>> ChunkClient::FetchPresent(ChunkFile& file, uint32_t index,
                                                     bool with_zeros, Deadline deadline) {
+  v1::MapChunkRequest request;
+  request.set_with_zeros(with_zeros);
+  ASSIGN_OR_RETURN(const v1::MapChunkResponse map, FetchMap(file, index, request, deadline));
+  return BitsOf(map, request.chunk().chunk_size());
+}
+
+Result<v1::MapChunkResponse> ChunkClient::FetchMap(ChunkFile& file, uint32_t index,
+                                                   v1::MapChunkRequest& request,
+                                                   Deadline deadline) {
   Backoff backoff;
   for (;;) {
     const BootTime began = SystemClock().Now();
     Status status;
     if (Result<Target> target = FindTarget(file, index, TokenUse::kSync, deadline);
         target.has_value()) {
-      v1::MapChunkRequest request;
-      request.set_with_zeros(with_zeros);
       *request.mutable_chunk() = std::move(target->address);
-      const uint32_t chunk_size = request.chunk().chunk_size();
-      const auto map = ChannelTo(target->route)
-                           ->Call<v1::MapChunkResponse>(v1::CHUNK_MAP, request,
-                                                        AttemptDeadline(deadline, kLongestRead));
-      if (map.has_value()) return BitsOf(*map, chunk_size);
+      auto map = ChannelTo(target->route)
+                     ->Call<v1::MapChunkResponse>(v1::CHUNK_MAP, request,
+                                                  AttemptDeadline(deadline, kLongestRead));
+      if (map.has_value()) return map;
       status = map.error();
     } else {
       status = target.error();

@@ -109,6 +109,9 @@ class ChunkClient {
   // Returns which blocks of the chunk hold bytes. Those behind the last entry do not.
   Result<std::vector<bool>> FetchPresent(ChunkFile& file, uint32_t index, bool with_zeros,
                                          Deadline deadline);
+  // Sends the request to the chunk's primary, and fills in its address.
+  Result<v1::MapChunkResponse> FetchMap(ChunkFile& file, uint32_t index,
+                                        v1::MapChunkRequest& request, Deadline deadline);
 
   // Queues the write in the scheduler. Retries carry the same sequence number. A copy fails with
   // kNotSupported if the target's chunkserver cannot read the source.

@@ -66,6 +66,9 @@ constexpr FileCall kFileCalls[] = {
     Changing<v1::RemoveSnapshotRequest>(v1::FILES_REMOVE_SNAPSHOT),
     Reading<v1::DiffSnapshotsRequest>(v1::FILES_DIFF_SNAPSHOTS),
     Changing<v1::ScheduleSnapshotsRequest>(v1::FILES_SCHEDULE_SNAPSHOTS),
+    Reading<v1::ListMirrorsRequest>(v1::FILES_LIST_MIRRORS),
+    Changing<v1::SetMirrorRequest>(v1::FILES_SET_MIRROR),
+    Reading<v1::AdvanceMirrorRequest>(v1::FILES_ADVANCE_MIRROR),  // It changes no file.
     Changing<v1::CloneRequest>(v1::FILES_CLONE),
     Reading<v1::ListTreeJobsRequest>(v1::FILES_LIST_TREE_JOBS),
     Changing<v1::CancelTreeJobRequest>(v1::FILES_CANCEL_TREE_JOB),

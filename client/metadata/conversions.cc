@@ -17,6 +17,7 @@ timespec ToTimespec(const v1::Time& time) {
 struct stat ToStat(const v1::Attributes& attributes, uint64_t blocks) {
   struct stat out{};
   out.st_ino = attributes.inode();
+  out.st_dev = attributes.inode_series();  // The kernel has its own device number.
   out.st_mode = attributes.mode();
   out.st_nlink = attributes.links();
   out.st_uid = attributes.uid();

@@ -57,4 +57,32 @@ Result<uint64_t> HoleFinder::NextHole(ReadableFile& file, uint64_t offset, uint6
   }
 }
 
+Status HoleFinder::FindOrigins(ReadableFile& file, FileOrigins& origins) const {
+  if (origins.offset >= file.Size()) return {ErrorCode::kBeyondEnd, "the offset is past the end"};
+  const KnownExtents known = file.ExtentsFrom(origins.offset);
+  origins.count = 1;
+  origins.runs[0] = {known.next_chunk.value_or(known.size), 0};
+  if (!known.written) return OkStatus();
+  const auto index =
+      static_cast<uint32_t>(known.chunk_begin / (known.chunk_end - known.chunk_begin));
+  v1::MapChunkRequest request;
+  request.set_wants_origins(true);
+  ASSIGN_OR_RETURN(const v1::MapChunkResponse map,
+                   chunks_->FetchMap(file, index, request, Deadline::After(timeout_)));
+  // A lost chunk must not pass for a hole.
+  origins.runs[0] = {known.chunk_end, FileOrigins::kUnknownLayer};
+  if (map.absent()) return OkStatus();
+  uint64_t end = known.chunk_begin;
+  size_t count = 0;
+  for (const v1::BlockOrigin& origin : map.origins()) {
+    end += uint64_t{origin.blocks()} * kBlockSize;
+    if (end > known.chunk_end || count == origins.runs.size()) break;
+    if (end <= origins.offset) continue;
+    origins.runs[count++] = {end,
+                             origin.is_truncated() ? FileOrigins::kUnknownLayer : origin.layer()};
+  }
+  origins.count = std::max<size_t>(count, 1);
+  return OkStatus();
+}
+
 }  // namespace cairn::client

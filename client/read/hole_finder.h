@@ -4,6 +4,7 @@
 
 #include "client/chunks/chunk_client.h"
 #include "client/write/readable_file.h"
+#include "common/mount_request.h"
 
 namespace cairn::client {
 
@@ -19,6 +20,8 @@ class HoleFinder {
   // Returns the first byte of a hole from `offset` on. The end of the file counts as a hole. The
   // search may stop anywhere from `limit` on. Returns kBeyondEnd if `offset` is outside the file.
   Result<uint64_t> NextHole(ReadableFile& file, uint64_t offset, uint64_t limit = UINT64_MAX) const;
+  // Answers kOriginsRequest. REQUIRES: the file has no buffered or inline data.
+  Status FindOrigins(ReadableFile& file, FileOrigins& origins) const;
 
  private:
   // Returns the first byte from `offset` on whose block is present, or absent, or else the chunk's

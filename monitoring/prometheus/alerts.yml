@@ -200,6 +200,20 @@ groups:
         annotations:
           summary: "A metaserver is not initialized."
           description: "Run 'cairn cluster init' for a new cluster. Otherwise find the original data directories."
+      - alert: CairnMirrorBehind
+        expr: max by (job) (cairn_health_items{code="MIRROR_BEHIND"}) > 0
+        for: 1m
+        labels: {code: MIRROR_BEHIND, severity: warning}
+        annotations:
+          summary: "A backup or mirror is out of date."
+          description: "Check the job that runs 'cairn mirror run'. If the mirror is obsolete, 'cairn mirror rm' frees its snapshots."
+      - alert: CairnMirrorDiffers
+        expr: max by (job) (cairn_health_items{code="MIRROR_DIFFERS"}) > 0
+        for: 1m
+        labels: {code: MIRROR_DIFFERS, severity: warning}
+        annotations:
+          summary: "A mirror differs from its source."
+          description: "Find out what changed the target, then run 'cairn mirror verify --repair'."
       - alert: CairnMountTrouble
         expr: max by (job) (cairn_health_items{code="MOUNT_TROUBLE"}) > 0
         for: 5m

@@ -83,6 +83,7 @@
                                                                 (InodeId directory, uint64_t era)) \
   ROW("m", SnapshotSlot,      true,  kNone,    RowKey,           (uint32_t slot))                  \
   ROW("C", Schedule,          true,  kNone,    SnapshotSchedule, (InodeId directory))              \
+  ROW("=", Mirror,            true,  kNone,    MirrorRow,        (InodeId directory, Name))        \
   ROW("h", History,           true,  kNone,    SavedRow,                                           \
                                                            (RowKey, uint8_t zero, uint64_t until)) \
   ROW("I", SavedRowList,      true,  kNone,    Empty,                                              \

@@ -101,7 +101,7 @@ cairn_test(cairn_metadata_service_test
 cairn_test(cairn_snapshot_service_test
   SOURCES api/metadata/clone_handlers_test.cc api/metadata/service_test.cc api/metadata/snapshot_handlers_test.cc
           api/metadata/token_handlers_test.cc leader/snapshots/schedules_test.cc leader/snapshots/snapshot_taker_test.cc
-          api/assembly/metaserver_core_test.cc
+          api/assembly/metaserver_core_test.cc api/metadata/mirror_handlers_test.cc
   DEPS cairn_meta_api)
 cairn_test(cairn_sessions_test
   SOURCES runtime/admission_test.cc leader/sessions/lease_recalls_test.cc leader/sessions/lease_table_test.cc

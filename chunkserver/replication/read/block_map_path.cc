@@ -91,6 +91,21 @@ Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
   return BlockMap(std::move(shown));
 }
 
+void AddOrigins(const LayerView& view, uint32_t chunk_size, v1::MapChunkResponse& response) {
+  const auto add = [&](uint32_t blocks, const LayerChunk* layer, bool is_truncated) {
+    if (blocks == 0) return;
+    v1::BlockOrigin& origin = *response.add_origins();
+    origin.set_blocks(blocks);
+    origin.set_layer(layer == nullptr ? 0 : layer->id.inode.value);
+    origin.set_is_truncated(is_truncated);
+  };
+  for (const LayerRun& run : view.RunsOf(BlocksOf(0, chunk_size))) {
+    const uint32_t truncated = run.layer != nullptr && run.layer->end < run.blocks.end * kBlockSize;
+    add(run.blocks.count() - truncated, run.layer, false);
+    add(truncated, run.layer, true);
+  }
+}
+
 }  // namespace
 
 Result<Assignment> BlockMapPath::CheckPrimary(const MapCall& call) const {
@@ -178,12 +193,12 @@ void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const 
   if (const Status wanted = CheckStillWanted(call); !wanted.ok()) return call.Fail(wanted);
   const v1::ChunkAddress& chunk = call.request().chunk();
   ChunkStore& store = parts_.disk.store();
-  const Result<LayerView> view =
-      access.is_layered() ? LayerView::Load(store, chunk, access) : LayerView();
-  const bool with_zeros = call.request().with_zeros();
-  const Result<BlockMap> map = access.is_layered()
-                                   ? MapLayers(store, chunk, view, with_zeros)
-                                   : MapChunk(store, IdOf(chunk), FileOf(chunk), with_zeros);
+  const bool wants_origins = call.request().wants_origins();
+  const bool is_layered = access.is_layered() || wants_origins;
+  const Result<LayerView> view = is_layered ? LayerView::Load(store, chunk, access) : LayerView();
+  const bool with_zeros = call.request().with_zeros() || wants_origins;
+  const Result<BlockMap> map = is_layered ? MapLayers(store, chunk, view, with_zeros)
+                                          : MapChunk(store, IdOf(chunk), FileOf(chunk), with_zeros);
   if (!gate.IsClear(kWholeChunk)) return MapWhenClear(call, access, has_asked_members);
   // The lease must have held while the store was asked (rule C1), and the era (rule S3).
   const Result<Assignment> assignment = CheckPrimary(call);
@@ -207,7 +222,11 @@ void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const 
   }
   v1::MapChunkResponse response;
   response.set_absent(!map->has_value());
-  if (map->has_value()) response.set_present(PackBits(**map));
+  if (wants_origins) {
+    AddOrigins(*view, chunk.chunk_size(), response);
+  } else if (map->has_value()) {
+    response.set_present(PackBits(**map));
+  }
   call.Reply(response);
 }
 

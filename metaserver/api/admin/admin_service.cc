@@ -10,8 +10,10 @@
 #include "health/item.h"
 #include "metaserver/api/admin/cluster_birth.h"
 #include "metaserver/api/admin/handlers.h"
+#include "metaserver/leader/snapshots/mirror_status.h"
 #include "metaserver/reports/health/disk_status.h"
 #include "metaserver/reports/health/health.h"
+#include "metaserver/reports/health/mirror_health.h"
 #include "metaserver/reports/health/room_census.h"
 #include "metaserver/reports/health/schedule_health.h"
 #include "metaserver/reports/health/task_health.h"
@@ -45,6 +47,7 @@ Status AddRows(const AdminServiceParts& parts, const ReadView& view,
     response.mutable_snapshots()->set_count(state->books().snapshot_count());
     const auto held = parts.held_space == nullptr ? std::nullopt : parts.held_space->Total();
     if (held) response.mutable_snapshots()->set_disk_bytes(*held);
+    RETURN_IF_ERROR(CountMirrorSnapshots(view, parts.state->Now(), *response.mutable_snapshots()));
   }
   response.mutable_metaserver()->set_term(state->applied_term());
   response.mutable_metaserver()->set_applied_index(state->applied_index());
@@ -227,6 +230,7 @@ Result<v1::GetHealthResponse> DescribeHealth(const AdminServiceParts& parts) {
   if (parts.census != nullptr) parts.census->Fill(map, servers, response);
   add(DiagnoseLostWrites(*parts.state->View(), parts.clock->WallNow()));
   add(JudgeQuotas(parts));
+  add(DiagnoseMirrors(SurveyMirrors(*parts.state->View(), parts.state->Now())));
   if (parts.schedule_troubles)
     add(DiagnoseSchedules(*parts.state->View(), parts.schedule_troubles()));
   if (std::string trouble = parts.trash_trouble ? parts.trash_trouble() : ""; !trouble.empty()) {

@@ -6,6 +6,7 @@
 #include "metaserver/leader/snapshots/snapshot_listing.h"
 #include "metaserver/machine/queues/queue_status.h"
 #include "metaserver/placement/explain_wait.h"
+#include "metaserver/reports/health/mirror_health.h"
 #include "metaserver/reports/health/room_census.h"
 #include "metaserver/reports/overview/redundancy.h"
 #include "metaserver/reports/overview/tree_sums.h"
@@ -67,6 +68,8 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
     AddLargestSnapshots(*parts_.state->View(), *parts_.held_space, *overview.mutable_room());
   }
   AddQueues(*parts_.state->View(), parts_.state->Now(), overview);
+  for (v1::MirrorStatus& mirror : SurveyMirrors(*parts_.state->View(), parts_.state->Now()))
+    *overview.add_mirrors() = std::move(mirror);
   overview.set_led(true);
   return overview;
 }

@@ -56,6 +56,7 @@ void MetadataService::Register(Dispatcher& dispatcher) const {
   RegisterJobHandlers(pipeline);
   RegisterLockHandlers(pipeline);
   RegisterLookupHandlers(pipeline);
+  RegisterMirrorHandlers(pipeline);
   RegisterNameHandlers(pipeline);
   RegisterOpenHandlers(pipeline);
   RegisterPeekHandlers(pipeline);

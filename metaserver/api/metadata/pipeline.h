@@ -19,13 +19,16 @@
 namespace cairn {
 
 namespace v1 {
+class AdvanceMirrorRequest;
 class CreateSnapshotRequest;
 class DiffSnapshotsRequest;
 class GetUserHealthRequest;
+class ListMirrorsRequest;
 class ListSnapshotsRequest;
 class ReadChangesRequest;
 class RemoveSnapshotRequest;
 class ScheduleSnapshotsRequest;
+class SetMirrorRequest;
 }  // namespace v1
 
 // A follower may lag, so its word that something is missing or forbidden becomes kUnavailable.
@@ -77,13 +80,17 @@ class RequestPipeline {
   static bool DeferIfPathIsDelegated(const HandlerParts& parts, std::string_view path,
                                      const std::function<void()>& again);
 
-  // A mount's kernel locks the directory during these requests, so they must not wait for the size
-  // of one file. Attributes without a lease are fetched again before a program sees them.
+  template <typename Request, typename... Kinds>
+  static constexpr bool kIsAnyOf = (std::is_same_v<Request, Kinds> || ...);
+
+  // A mount's kernel locks the directory or the file during these requests, so they must not wait
+  // for its size. Attributes without a lease are fetched again before a program sees them.
   template <typename Request>
-  static bool NeedsOnlyName(const Request& request) {
+  static bool NeedsNoSize(const Request& request) {
     if constexpr (std::is_same_v<Request, v1::GetAttributesRequest>) return request.for_lookup();
-    return std::is_same_v<Request, v1::LookupRequest> ||
-           std::is_same_v<Request, v1::UnlinkRequest> || std::is_same_v<Request, v1::RenameRequest>;
+    if constexpr (kIsAnyOf<Request, v1::LinkRequest, v1::SetAttributesRequest, v1::SetXattrRequest>)
+      return ChangesOnlyMetadata(CommandOf(request));
+    return kIsAnyOf<Request, v1::LookupRequest, v1::UnlinkRequest, v1::RenameRequest>;
   }
 
   // These return the inodes that the reply depends on, which the request names by number or name.
@@ -101,6 +108,9 @@ class RequestPipeline {
     // These recall by themselves, in a way that ends no session.
     if constexpr (std::is_same_v<Request, v1::CreateSnapshotRequest> ||
                   std::is_same_v<Request, v1::DiffSnapshotsRequest> ||
+                  std::is_same_v<Request, v1::AdvanceMirrorRequest> ||
+                  std::is_same_v<Request, v1::ListMirrorsRequest> ||
+                  std::is_same_v<Request, v1::SetMirrorRequest> ||
                   std::is_same_v<Request, v1::ListSnapshotsRequest> ||
                   std::is_same_v<Request, v1::RemoveSnapshotRequest> ||
                   std::is_same_v<Request, v1::ScheduleSnapshotsRequest>) {
@@ -164,7 +174,7 @@ void RequestPipeline::Run(const HandlerParts& parts, Effect effect,
   }
 
   const RecoveringFiles& files = parts.keeper.recovering();
-  if (files.has_unavailable() && (*session == SessionId() || !NeedsOnlyName(request))) {
+  if (files.has_unavailable() && (*session == SessionId() || !NeedsNoSize(request))) {
     const Status available =
         files.CheckAvailable(InodesNamedBy(*parts.state.View(), TargetsIn(request)));
     if (!available.ok()) return call->Fail(available);
@@ -196,6 +206,7 @@ void RegisterWaitHandlers(RequestPipeline& pipeline);
 void RegisterJobHandlers(RequestPipeline& pipeline);
 void RegisterLockHandlers(RequestPipeline& pipeline);
 void RegisterLookupHandlers(RequestPipeline& pipeline);
+void RegisterMirrorHandlers(RequestPipeline& pipeline);
 void RegisterNameHandlers(RequestPipeline& pipeline);
 void RegisterOpenHandlers(RequestPipeline& pipeline);
 void RegisterPeekHandlers(RequestPipeline& pipeline);

@@ -135,6 +135,12 @@ Result<v1::SnapshotRow> FindSnapshotToRemove(const ReadView& view, const RemoveS
   ASSIGN_OR_RETURN(v1::SnapshotRow snapshot,
                    LoadShownSnapshot(view, InodeId(request.inode()), request.name()));
   RETURN_IF_ERROR(CheckNotOfAdministrator(view, call, snapshot.origin()));
+  if (!snapshot.origin().mirror().empty() && !request.force() && !request.dry_run()) {
+    return Fail(ErrorCode::kTextBusy,
+                "mirror {} holds this snapshot: remove the mirror, or use --force, after which its "
+                "next pass compares all data",
+                snapshot.origin().mirror());
+  }
   const uint32_t taker = snapshot.origin().uid();
   if (IsRoot(request.caller()) || request.caller().uid() == taker) return snapshot;
   return Fail(ErrorCode::kPermission,
@@ -168,6 +174,7 @@ Result<v1::DiffSnapshotsResponse> ReadDiffPage(const ReadView& view,
                                                const v1::DiffSnapshotsRequest& request) {
   ASSIGN_OR_RETURN(const v1::SnapshotRow from, LoadOlderSide(view, request));
   DiffPage page{from, nullptr, request.caller(), request.cursor()};
+  page.is_detailed = request.is_detailed();
   if (!request.has_to()) return DiffSnapshots(view, page);
   ASSIGN_OR_RETURN(const v1::SnapshotRow to,
                    LoadShownSnapshot(view, InodeId(request.inode()), request.to()));

@@ -57,13 +57,17 @@ Status CheckMayTakeSnapshot(const ReadView& view, InodeId directory, const v1::C
                        limited);
 }
 
-Status CheckScheduleMayRun(const ReadView& view, InodeId directory,
-                           const v1::SnapshotSchedule& schedule) {
+Status CheckMayTakeAs(const ReadView& view, InodeId directory, uint32_t uid, bool is_restricted) {
   ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadDirectory(view, directory));
   v1::Caller owner;
-  owner.set_uid(schedule.uid());
+  owner.set_uid(uid);
   owner.set_gid(record.attributes().gid());
-  return CheckMayTakeSnapshot(view, directory, owner, schedule.is_restricted());
+  return CheckMayTakeSnapshot(view, directory, owner, is_restricted);
+}
+
+Status CheckScheduleMayRun(const ReadView& view, InodeId directory,
+                           const v1::SnapshotSchedule& schedule) {
+  return CheckMayTakeAs(view, directory, schedule.uid(), schedule.is_restricted());
 }
 
 Status SnapshotIsReadOnly() {

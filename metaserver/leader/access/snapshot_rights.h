@@ -14,7 +14,8 @@ namespace cairn {
 // cannot lift a quota, and so is held to that too.
 Status CheckMayTakeSnapshot(const ReadView& view, InodeId directory, const v1::Caller& caller,
                             bool is_of_export);
-// The same for the user who has set the schedule. Only the directory's group is known then.
+// The same for the owner of a schedule or a mirror. Only the directory's group is known then.
+Status CheckMayTakeAs(const ReadView& view, InodeId directory, uint32_t uid, bool is_restricted);
 Status CheckScheduleMayRun(const ReadView& view, InodeId directory,
                            const v1::SnapshotSchedule& schedule);
 

@@ -30,21 +30,19 @@ Result<InodeId> FindNextWithSnapshots(const ReadView& view, uint64_t first) {
   return next;
 }
 
-std::optional<std::string> FindListablePath(const ReadView& view, InodeId directory,
-                                            const v1::ListSnapshotsRequest& request) {
+}  // namespace
+
+std::optional<std::string> FindListablePath(const ReadView& view, InodeId directory, InodeId top,
+                                            const v1::Caller& caller) {
   std::string path;
   for (AncestorWalk at(view, directory); at && path.size() < kMaxListedPathBytes; at.Up()) {
     const Result<v1::InodeRecord> record = at.LoadDirectory();
-    if (!record ||
-        !CheckAccess(record->attributes(), request.caller(), kMayRead | kMayExecute).ok())
-      break;
-    if (at.id().value == request.inode()) return path;
+    if (!record || !CheckAccess(record->attributes(), caller, kMayRead | kMayExecute).ok()) break;
+    if (at.id() == top) return path;
     path.insert(0, record->name() + (path.empty() ? "" : "/"));
   }
   return std::nullopt;
 }
-
-}  // namespace
 
 v1::SnapshotInfo DescribeSnapshot(const v1::SnapshotRow& snapshot) {
   v1::SnapshotInfo info;
@@ -54,6 +52,8 @@ v1::SnapshotInfo DescribeSnapshot(const v1::SnapshotRow& snapshot) {
   info.set_is_scheduled(snapshot.origin().maker() == v1::SnapshotOrigin::SCHEDULE);
   *info.mutable_sums() = snapshot.sums();
   info.set_revision(snapshot.revision());
+  info.set_id(snapshot.origin().nonce());
+  info.set_mirror(snapshot.origin().mirror());
   return info;
 }
 
@@ -64,7 +64,8 @@ Result<v1::ListSnapshotsResponse> ListSnapshotsBelow(const ReadView& view,
   page.set_is_recursive(true);
   ASSIGN_OR_RETURN(InodeId next, FindNextWithSnapshots(view, request.first_directory()));
   for (size_t work = 0; next != InodeId() && work < kSnapshotsPerListPage; ++work) {
-    if (const std::optional<std::string> path = FindListablePath(view, next, request)) {
+    if (const auto path =
+            FindListablePath(view, next, InodeId(request.inode()), request.caller())) {
       ASSIGN_OR_RETURN(const std::vector<v1::SnapshotRow> snapshots, FindSnapshots(view, next));
       v1::ListSnapshotsResponse::Directory directory;
       directory.set_path(*path);

@@ -43,7 +43,8 @@ RoomNeeded RoomFor(const v1::TransactCommand& transact) {
 
 RoomNeeded RoomFor(const v1::SnapshotCommand& snapshot) {
   const auto adds_rows = [](const v1::SnapshotCommand::Step& step) {
-    return step.kind() == v1::SnapshotCommand::TAKE || step.has_schedule();
+    return step.kind() == v1::SnapshotCommand::TAKE || step.has_schedule() ||
+           step.has_mirror_settings();
   };
   return std::ranges::any_of(snapshot.steps(), adds_rows) ? RoomNeeded::kAddsRows
                                                           : RoomNeeded::kNone;
@@ -54,6 +55,12 @@ uint32_t VersionFor(const v1::JoinServerCommand& join) {
     return kFaultRecordsClusterVersion;
   }
   return join.restored_id() == 0 ? kFirstClusterVersion : kRestoreClusterVersion;
+}
+
+uint32_t VersionFor(const v1::SnapshotCommand& snapshot) {
+  const auto is_of_mirror = [](const auto& step) { return !step.origin().mirror().empty(); };
+  return std::ranges::any_of(snapshot.steps(), is_of_mirror) ? kMirrorsClusterVersion
+                                                             : kBooksClusterVersion;
 }
 
 uint32_t VersionFor(const v1::CreateGroupsCommand& create) {
@@ -154,7 +161,7 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
                                            c.transact().is_expiry() ? kNoQuota : kQuota,
                                            c.transact().is_expiry() ? kNoFreeze : kFreeze,
                                            &c.transact().request().id());
-    case C::kSnapshot:          return Row(RunSnapshotCommand, kBooksClusterVersion,
+    case C::kSnapshot:          return Row(RunSnapshotCommand, VersionFor(c.snapshot()),
                                            RoomFor(c.snapshot()), kNoQuota, kNoFreeze);
     case C::kTreeJob:           return Row(RunTreeJobCommand, kBooksClusterVersion,
                                            AddsInodes(c.tree_job()) ? kAddsRows : kNone,

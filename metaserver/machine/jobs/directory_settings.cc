@@ -28,7 +28,7 @@ Result<std::set<InodeId>> FindAllWithSettings(const ReadView& view, const v1::Tr
                                               bool with_copyable) {
   std::set<InodeId> found;
   for (const uint64_t mounted : order.mounted_directories()) found.emplace(mounted);
-  std::vector<std::string_view> prefixes{schema::kSchedulePrefix};
+  std::vector<std::string_view> prefixes{schema::kSchedulePrefix, schema::kMirrorPrefix};
   if (with_copyable) prefixes.insert(prefixes.end(), {schema::kQueuePrefix, schema::kFreezePrefix});
   for (const std::string_view prefix : prefixes) {
     ASSIGN_OR_RETURN(const auto directories, LoadKeys(view, prefix, schema::KeyInode));

@@ -11,6 +11,7 @@
 
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/snapshots/tree_side.h"
+#include "namespace/operations/parents.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -50,14 +51,34 @@ class Differ {
         continue;
       }
       ASSIGN_OR_RETURN(const std::optional<std::string> key, NextListedKey());
-      if (!key) return std::move(response_);
+      if (!key) return Finish();
       RETURN_IF_ERROR(Compare(*key));
     }
     response_.set_cursor(cursor_.SerializeAsString());
-    return std::move(response_);
+    return Finish();
   }
 
  private:
+  v1::DiffSnapshotsResponse Finish() {
+    response_.set_is_complete(page_.is_detailed && !may_lack_links_ && !before_.has_hidden() &&
+                              !after_.has_hidden());
+    return std::move(response_);
+  }
+
+  // Returns any path of the inode on that side, or "".
+  Result<std::string> FindOtherPath(TreeSide& side, const std::optional<v1::InodeRecord>& inode) {
+    if (!page_.is_detailed || !inode) return std::string();
+    ASSIGN_OR_RETURN(const std::vector<std::string> paths, FindPaths(side, *inode));
+    return paths.empty() ? "" : paths.front();
+  }
+
+  // The links of a file that is in many directories are found through the live file.
+  Result<std::vector<std::string>> FindPaths(TreeSide& side, const v1::InodeRecord& inode) {
+    ASSIGN_OR_RETURN(std::vector<std::string> paths, side.FindPaths(inode));
+    may_lack_links_ |= paths.empty() && !IsDirectory(inode) && !ListsAllParents(inode);
+    return paths;
+  }
+
   // The lists are merged by key, because the removal of a snapshot moves rows from one to another
   // between two pages.
   Status FindListedKeys() {
@@ -120,12 +141,13 @@ class Differ {
         LiveInodeOf(InodeId(before->parent())) != LiveInodeOf(InodeId(after->parent())) ||
         before->name() != after->name();
     if (old_path && new_path && is_renamed && inode != top_) {
-      Tell(v1::CHANGE_RENAMED, *new_path, *after).set_from(*old_path);
+      Tell(v1::CHANGE_RENAMED, *new_path, *after, *old_path).set_from(*old_path);
     }
     ASSIGN_OR_RETURN(const v1::ChangeKind kind, FindChange(*before, *after));
     if (kind != v1::CHANGE_NONE) {
-      ASSIGN_OR_RETURN(const std::vector<std::string> paths, after_.FindPaths(*after));
-      for (const std::string& path : paths) Tell(kind, path, *after);
+      ASSIGN_OR_RETURN(const std::vector<std::string> paths, FindPaths(after_, *after));
+      ASSIGN_OR_RETURN(const std::string other_path, FindOtherPath(before_, before));
+      for (const std::string& path : paths) Tell(kind, path, *after, other_path);
     }
     ASSIGN_OR_RETURN(const auto was_listed, before_.FindPrefix(inode));
     if (was_listed) BeginWalk(after_.NumberOf(inode), /*only_new=*/true);
@@ -145,8 +167,11 @@ class Differ {
                                     const v1::InodeRecord& after) const {
     const v1::Attributes& a = before.attributes();
     const v1::Attributes& b = after.attributes();
+    const bool is_modified = IsRegularFile(after) && HasOtherBytes(before, after);
+    if (is_modified && page_.is_detailed) return v1::CHANGE_MODIFIED;
     if (a.version() == b.version()) return v1::CHANGE_NONE;
-    if (IsRegularFile(after) && HasOtherBytes(before, after)) return v1::CHANGE_MODIFIED;
+    if (is_modified) return v1::CHANGE_MODIFIED;
+    if (IsDirectory(after) && page_.is_detailed) return v1::CHANGE_CHANGED;
     ASSIGN_OR_RETURN(const std::string old_xattrs, XattrsOf(before));
     ASSIGN_OR_RETURN(const std::string new_xattrs, XattrsOf(after));
     const bool has_other_time = a.modify_time().seconds() != b.modify_time().seconds() ||
@@ -231,17 +256,24 @@ class Differ {
       ASSIGN_OR_RETURN(const auto other_path, other.FindOnlyPath(*there));
       if (path && other_path) return false;
     }
-    Tell(is_removed ? v1::CHANGE_REMOVED : v1::CHANGE_CREATED, prefix + entry.name(), *here);
+    ASSIGN_OR_RETURN(const std::string other_path, FindOtherPath(other, there));
+    Tell(is_removed ? v1::CHANGE_REMOVED : v1::CHANGE_CREATED, prefix + entry.name(), *here,
+         other_path);
     return S_ISDIR(entry.mode());
   }
 
-  v1::Difference& Tell(v1::ChangeKind kind, const std::string& path, const v1::InodeRecord& inode) {
+  v1::Difference& Tell(v1::ChangeKind kind, const std::string& path, const v1::InodeRecord& inode,
+                       const std::string& other_path) {
     v1::Difference& difference = *response_.add_differences();
     difference.set_kind(kind);
     difference.set_path(path);
     difference.set_mode(inode.attributes().mode());
     difference.set_size(inode.attributes().size());
-    bytes_ += 2 * path.size();
+    if (page_.is_detailed) {
+      difference.set_inode(LiveInodeOf(InodeId(inode.attributes().inode())).value);
+      difference.set_other_path(other_path);
+    }
+    bytes_ += 2 * (path.size() + difference.other_path().size());
     return difference;
   }
 
@@ -255,6 +287,7 @@ class Differ {
   v1::DiffSnapshotsResponse response_;
   size_t rows_ = 0;
   size_t bytes_ = 0;
+  bool may_lack_links_ = false;
 };
 
 }  // namespace

@@ -17,7 +17,8 @@ struct DiffPage {
   const v1::SnapshotRow* to = nullptr;  // Null stands for the tree as it is now.
   const v1::Caller& caller;             // It is told only of names that it could list.
   std::string_view cursor;
-  size_t most_rows = 1000;  // The page ends when it has looked at about so many.
+  size_t most_rows = 1000;   // The page ends when it has looked at about so many.
+  bool is_detailed = false;  // As in the request.
 };
 
 // `view` is a PastView. Returns kInvalidArgument if `from` is the newer one, or for a bad cursor.

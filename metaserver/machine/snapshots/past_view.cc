@@ -97,6 +97,7 @@ void MoveIntoSnapshot(const v1::SnapshotRow& snapshot, v1::InodeRecord& record) 
   v1::Attributes& attributes = *record.mutable_attributes();
   const uint64_t inode = attributes.inode();
   attributes.set_inode(past(inode));
+  attributes.set_inode_series(snapshot.origin().inode_series());
   attributes.clear_snapshots();
   attributes.clear_frozen_top();
   *attributes.mutable_access_time() = attributes.modify_time();

@@ -9,6 +9,7 @@
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
+#include "metaserver/machine/snapshots/mirror_rows.h"
 #include "metaserver/machine/usage/readiness.h"
 #include "namespace/rows/scan_rows.h"
 #include "namespace/snapshot_ids.h"
@@ -80,6 +81,8 @@ Result<bool> TakeSnapshot(const v1::Command& command, const SnapshotStep& step,
   ASSIGN_OR_RETURN(const v1::InodeRecord directory, LoadDirectory(txn, top));
   ASSIGN_OR_RETURN(const bool is_new, CheckSnapshotIsNew(step, txn));
   if (!is_new) return false;
+  if (step.origin().maker() == v1::SnapshotOrigin::MIRROR)
+    RETURN_IF_ERROR(CheckMirrorMayTake(txn, top, step.origin()));
   RETURN_IF_ERROR(CheckTreeIsRecalled(command, top, txn));
   v1::SnapshotRow snapshot;
   ASSIGN_OR_RETURN(const uint32_t slot, TakeSlot(txn));
@@ -249,6 +252,8 @@ Result<v1::Outcome> RunSnapshotCommand(const v1::Command& command, MetadataTrans
       has_taken |= is_taken;
     } else if (step.kind() == v1::SnapshotCommand::SCHEDULE) {
       RETURN_IF_ERROR(SetSchedule(step, txn));
+    } else if (step.kind() == v1::SnapshotCommand::MIRROR) {
+      RETURN_IF_ERROR(RunMirrorStep(step, command.time(), txn));
     } else {
       RETURN_IF_ERROR(RunStepOfSnapshot(step, txn));
     }

@@ -27,11 +27,11 @@ TreeSide::Place TreeSide::PlaceOf(const v1::InodeRecord& directory, const Place&
   const v1::Attributes& attributes = directory.attributes();
   if (!above.prefix || !IsDirectory(directory) ||
       !CheckAccess(attributes, caller_, kMayExecute).ok()) {
-    return {};
+    return {std::nullopt, false, above.is_inside && IsDirectory(directory)};
   }
   const bool is_top = LiveInodeOf(InodeId(attributes.inode())) == top_;
   return {is_top ? "" : *above.prefix + directory.name() + "/",
-          above.can_list && CheckAccess(attributes, caller_, kMayRead).ok()};
+          above.can_list && CheckAccess(attributes, caller_, kMayRead).ok(), true};
 }
 
 Result<std::optional<std::string>> TreeSide::FindPrefix(InodeId directory) {
@@ -47,7 +47,7 @@ Result<std::optional<std::string>> TreeSide::FindPrefix(InodeId directory) {
     ASSIGN_OR_RETURN(auto record, Find(at));
     if (!record) break;
     unknown.push_back(*std::move(record));
-    if (at == top_) place = {"", true};
+    if (at == top_) place = {"", true, true};
     at = at == top_ ? InodeId() : LiveInodeOf(InodeId(unknown.back().parent()));
   }
   for (; !unknown.empty(); unknown.pop_back()) {
@@ -55,6 +55,7 @@ Result<std::optional<std::string>> TreeSide::FindPrefix(InodeId directory) {
     if (unknown.size() > kMostKnownPlaces) continue;
     places_[LiveInodeOf(InodeId(unknown.back().attributes().inode()))] = place;
   }
+  has_hidden_ |= place.is_inside && !place.can_list;
   return place.can_list ? place.prefix : std::nullopt;
 }
 

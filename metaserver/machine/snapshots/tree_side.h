@@ -31,11 +31,14 @@ class TreeSide {
   Result<std::optional<std::string>> FindOnlyPath(const v1::InodeRecord& inode);
   // Returns all of them, for which it may have to read the directories that the inode is in.
   Result<std::vector<std::string>> FindPaths(const v1::InodeRecord& inode);
+  // Returns whether a path was withheld, because the caller may not list a directory on it.
+  bool has_hidden() const { return has_hidden_; }
 
  private:
   struct Place {
     std::optional<std::string> prefix;  // It is unset if the caller cannot get through it.
     bool can_list = false;
+    bool is_inside = false;  // It lies in the tree, whatever the caller may see.
   };
   Place PlaceOf(const v1::InodeRecord& directory, const Place& above) const;
 
@@ -44,6 +47,7 @@ class TreeSide {
   const InodeId top_;
   const v1::Caller& caller_;
   std::map<InodeId, Place> places_;
+  bool has_hidden_ = false;
 };
 
 }  // namespace cairn

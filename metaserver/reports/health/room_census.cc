@@ -8,6 +8,7 @@
 #include "health/item.h"
 #include "metaserver/machine/quotas/quota_status.h"
 #include "metaserver/machine/usage/readiness.h"
+#include "metaserver/reports/health/mirror_health.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -178,6 +179,7 @@ void AddCallerQuotas(const v1::GetQuotasResponse& quotas, v1::GetHealthResponse&
 }
 
 void HideRoomPaths(v1::Overview& overview) {
+  HideMirrorPaths(overview);
   HealthItems& items = *overview.mutable_health();
   const auto is_of_quota = [](const v1::HealthItem& item) {
     return item.code() == HealthCodeName(HealthCode::kQuotaFull) ||

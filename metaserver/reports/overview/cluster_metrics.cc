@@ -160,6 +160,15 @@ void AddQueueMetrics(const v1::Overview& overview, Scrape& scrape) {
   }
 }
 
+void AddMirrorMetrics(const v1::Overview& overview, Scrape& scrape) {
+  for (const v1::MirrorStatus& mirror : overview.mirrors()) {
+    const std::string id = std::to_string(mirror.directory());
+    Gauges(scrape, {{"id", id}, {"path", mirror.path()}, {"mirror", mirror.name()}})
+        .Add("cairn_mirror_age_seconds", "Age of a mirror's last good backup.",
+             mirror.age_seconds());
+  }
+}
+
 }  // namespace
 
 void AddMetaserverMetrics(const v1::Overview& overview, Scrape& scrape) {
@@ -178,6 +187,7 @@ void AddMetaserverMetrics(const v1::Overview& overview, Scrape& scrape) {
   AddRedundancyMetrics(overview, scrape);
   if (overview.has_room()) AddQuotaMetrics(overview.room(), scrape);
   AddQueueMetrics(overview, scrape);
+  AddMirrorMetrics(overview, scrape);
 }
 
 }  // namespace cairn

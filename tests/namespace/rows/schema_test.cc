@@ -110,6 +110,7 @@ std::vector<std::string> KeysOfNoInode() {
           schema::SnapshotSlotKey(1),
           schema::UnsettledSnapshotKey(kRowOwner, 1),
           schema::ScheduleKey(kRowOwner),
+          schema::MirrorKey(kRowOwner, "name"),
           saved,
           schema::SavedRowListPrefix(kRowOwner, 1) + saved,
           TreeJobKey(1),
