@@ -28,6 +28,7 @@ std::vector<VerbGroup> VerbGroups() {
           {"Files, quotas and replication",
            {"du", "quota", "watch", "feed", "where", "copies", "layout", "pool"}},
           {"Snapshots and recovery", {"snapshot", "clone", "job", "trash"}},
+          {"Imports and backups", {"copy", "mirror"}},
           {"Coordination", {"get", "put", "txn", "lock", "register", "queue", "freeze", "thaw"}},
           {"Servers and disks", {"server", "disk", "meta"}},
           {"Integrity and repair", {"repair", "scrub", "fsck"}},

@@ -53,6 +53,8 @@ void AddFreezeVerb(CLI::App& app, Action& chosen);
 void AddThawVerb(CLI::App& app, Action& chosen);
 void AddLockRunVerb(CLI::App& lock, Action& chosen);
 void AddSnapshotVerbs(CLI::App& app, Action& chosen);  // create, ls, rm, diff, schedule
+void AddCopyVerb(CLI::App& app, Action& chosen);
+void AddMirrorVerbs(CLI::App& app, Action& chosen);  // add, ls, rm, run, verify, promote
 void AddCloneVerb(CLI::App& app, Action& chosen);
 void AddJobVerbs(CLI::App& app, Action& chosen);
 void AddRestoreFromSnapshotVerb(CLI::App& snapshot, Action& chosen);

@@ -24,7 +24,7 @@ ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy
 # builds of releases 0.1 and 0.2, for tests/compatibility, need libbenchmark-dev and cpp-httplib.
 full="dbench fio postgresql libbenchmark-dev libcpp-httplib-dev
   apt-utils ca-certificates debootstrap lintian openssh-client systemd-container
-  btrfs-progs xfsprogs python3-etcd3 etcd-server
+  btrfs-progs xfsprogs restic borgbackup fpart python3-etcd3 etcd-server
   chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
 # tests/old_kernel takes this kernel. Only Debian has it, and only for x86.
 if grep -qx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 ]; then
@@ -42,8 +42,8 @@ case "$*" in
     ;;
 esac
 
-# tests/hosts/recipes_test.py serves S3, for which Debian's rclone is too old. Debian 12 has no
-# micromamba either. Without it, only that test fails.
+# Two suites serve S3, for which Debian's rclone is too old. Debian 12 has no micromamba either.
+# Without it, only those fail.
 install_rclone() {
   local root
   root=$(realpath -m "$(dirname "$0")/../build/conda")
@@ -53,7 +53,7 @@ install_rclone() {
       --override-channels --channel conda-forge 'rclone=1.73'
 }
 if [ "$*" = --full ] && [ -z "${CAIRN_RCLONE:-}" ] && ! install_rclone; then
-  echo "the suite hosts_recipes needs micromamba, or rclone 1.73 in CAIRN_RCLONE" >&2
+  echo "hosts_recipes and backup_programs need micromamba, or rclone 1.73 in CAIRN_RCLONE" >&2
 fi
 
 missing=()

@@ -74,7 +74,7 @@ void AddDiagnosisVerbs(CLI::App& app, Action& chosen) {
 
 // Scripts run these often, and declaring all other verbs would take most of their time.
 using FileVerb = std::pair<std::string_view, void (*)(CLI::App&, Action&)>;
-constexpr std::array<FileVerb, 18> kFileVerbs = {{
+constexpr std::array<FileVerb, 20> kFileVerbs = {{
     {"du", AddDuVerb},
     {"watch", AddWatchVerb},
     {"feed", AddFeedVerb},
@@ -93,6 +93,8 @@ constexpr std::array<FileVerb, 18> kFileVerbs = {{
     {"clone", AddCloneVerb},
     {"job", AddJobVerbs},
     {"trash", AddTrashVerbs},
+    {"copy", AddCopyVerb},
+    {"mirror", AddMirrorVerbs},
 }};
 
 void AddAliases(CLI::App& app) {
@@ -128,7 +130,8 @@ class ObservedOutput final : public std::streambuf {
 bool RunsACommand(const std::vector<std::string>& arguments) {
   if (arguments.size() < 2) return false;
   const std::string verb = arguments[0] + " " + arguments[1];
-  return arguments[0] == "register" || verb == "lock run" || verb == "queue work";
+  return arguments[0] == "register" || verb == "lock run" || verb == "queue work" ||
+         verb == "mirror run";
 }
 
 Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& console) {

@@ -44,6 +44,11 @@ void PrintSpace(const v1::GetStatusResponse& status, const Console& console) {
                                  : "Snapshot space is not measured yet";
     console.out << fmt::format("The cluster has {}. {}: see 'cairn snapshot ls --all'.\n",
                                CountText(snapshots.count(), "snapshot"), held);
+    if (snapshots.held_by_mirrors() > 0) {
+      console.out << fmt::format(
+          "Mirrors hold {}, of which {} for mirrors that are behind: see 'cairn mirror ls'.\n",
+          CountText(snapshots.held_by_mirrors(), "snapshot"), snapshots.held_by_lagging_mirrors());
+    }
   }
   if (!status.has_trash()) return;
   const v1::TrashSums& trash = status.trash();
@@ -72,6 +77,11 @@ Json SpaceJson(const v1::GetStatusResponse& status) {
                     {"bytes", std::to_string(status.trash().bytes())},
                     {"stored_bytes", std::to_string(status.trash().disk_bytes())}};
   space["snapshots"] = {{"count", std::to_string(status.snapshots().count())}};
+  if (const uint64_t held = status.snapshots().held_by_mirrors(); held > 0) {
+    space["snapshots"]["held_by_mirrors"] = std::to_string(held);
+    space["snapshots"]["held_by_lagging_mirrors"] =
+        std::to_string(status.snapshots().held_by_lagging_mirrors());
+  }
   if (status.snapshots().has_disk_bytes() || !status.has_snapshots()) {
     space["snapshots"]["stored_bytes"] = std::to_string(status.snapshots().disk_bytes());
   }

@@ -31,11 +31,15 @@ Json JsonOfSnapshots(const SnapshotInfos& snapshots) {
   return array;
 }
 
+std::string MakerText(const v1::SnapshotInfo& snapshot) {
+  if (!snapshot.mirror().empty()) return "mirror";
+  return snapshot.is_scheduled() ? "schedule" : OwnerName(snapshot.uid(), /*is_user=*/true);
+}
+
 void PrintSnapshotTable(const SnapshotInfos& snapshots, const Console& console) {
   Table table({"NAME", "TAKEN", "BY", "SIZE", "FILES"});
   for (const v1::SnapshotInfo& each : snapshots) {
-    table.Add({QuotedPath(each.name()), LocalTime(each.time().seconds()),
-               each.is_scheduled() ? "schedule" : OwnerName(each.uid(), /*is_user=*/true),
+    table.Add({QuotedPath(each.name()), LocalTime(each.time().seconds()), MakerText(each),
                each.has_sums() ? FormatBytes(each.sums().bytes()) : "-",
                each.has_sums() ? std::to_string(each.sums().files()) : "-"});
   }
@@ -155,6 +159,7 @@ Json JsonOfSnapshot(const v1::SnapshotInfo& snapshot) {
   object["time"] = snapshot.time().seconds();
   object["uid"] = snapshot.uid();
   object["scheduled"] = snapshot.is_scheduled();
+  if (!snapshot.mirror().empty()) object["mirror"] = snapshot.mirror();
   if (!snapshot.has_sums()) return object;
   object["bytes"] = std::to_string(snapshot.sums().bytes());
   object["files"] = std::to_string(snapshot.sums().files());

@@ -25,6 +25,7 @@ struct TreeSnapshotOptions {
   std::optional<std::string> newer;
   ScheduleOptions schedule;
   bool dry_run = false;
+  bool force = false;
   bool json = false;
 };
 
@@ -66,6 +67,7 @@ Result<ExitCode> RunSnapshotRm(const TreeSnapshotOptions& options, const MountCa
   v1::RemoveSnapshotRequest request;
   request.set_name(options.name.value_or(""));
   request.set_dry_run(options.dry_run);
+  request.set_force(options.force);
   uint64_t bytes = 0;
   uint64_t files = 0;
   do {
@@ -191,6 +193,7 @@ void AddSnapshotVerbs(CLI::App& app, Action& chosen) {
       add("rm", "Remove a snapshot and free the space that only it uses", RunSnapshotRm);
   AddTextOption(remove, "name", options->name, "Snapshot name")->required();
   remove.add_flag("--dry-run", options->dry_run, "Only show how much space would be freed");
+  remove.add_flag("--force", options->force, "Remove it even if a mirror holds it");
   CLI::App& diff = add("diff", "List the changes since a snapshot", RunSnapshotDiff);
   AddTextOption(diff, "older", options->name, "Snapshot to compare from")->required();
   AddTextOption(diff, "newer", options->newer,

@@ -131,6 +131,21 @@ cairn_cluster_test(small_file_quick ci 2 SCRIPT small_file CASES
 cairn_cluster_test(small_file full 2)
 cairn_cluster_test(sync_cost ci ALONE)
 
+# mirrors/
+cairn_cluster_test(backup_programs full 2)
+cairn_cluster_test(copy_slow full 2 SCALES SCRIPT copy CASES
+  a_copy_ends_when_its_mount_dies_and_then_resumes
+  a_million_files_need_little_memory)
+cairn_cluster_test(copy ci 2 SCALES)
+cairn_cluster_test(mirror_slow full 3 SCALES SCRIPT mirror CASES
+  random_changes_arrive_although_the_copier_is_killed
+  random_changes_arrive_although_mounts_and_leaders_are_killed
+  the_cost_of_a_pass_follows_the_change
+  a_full_cluster_blocks_neither_later_passes_nor_the_failover
+  a_dead_mirror_shows_in_health_df_and_metrics)
+cairn_cluster_test(mirror ci 3 SCALES)
+cairn_cluster_test(second_site ci 1)
+
 # monitoring/
 cairn_cluster_test(dashboard_speed nightly ALONE ONLINE SCRIPT dashboard CASES
   the_page_shows_a_dead_chunkserver_and_its_repair

@@ -54,6 +54,7 @@ cairn_decoders(server_decoders
   raft/storage/log_format.cc raft/storage/log_outline.cc raft/storage/segment_scan.cc raft/storage/snapshot_format.cc
   raft/storage/snapshot_stream.cc)
 cairn_decoders(user_decoders
+  cli/copy/progress.cc cli/mirror/target_state.cc
   cli/backup/backup_format.cc cli/coordination/transaction_text.cc common/units.cc client/inode_pins.cc
   client/local_read/local_connection.cc client/local_read/local_grant.cc client/local_read/local_page_view.cc
   client/metadata/call_requests.cc client/metadata/conversions.cc
@@ -80,6 +81,7 @@ cairn_fuzzer(backup 10000)
 cairn_fuzzer(chunk_request 50000)
 cairn_fuzzer(chunk_rows 50000)
 cairn_fuzzer(config 5000)
+cairn_fuzzer(copy_state 5000)
 cairn_fuzzer(duration 20000)
 cairn_fuzzer(frame 10000)
 cairn_fuzzer(heartbeat 30000)

@@ -1,3 +1,4 @@
+#include "cli/mirror/target_state.h"
 #include "tests/fuzz/seeds.h"
 
 namespace cairn {
@@ -71,6 +72,9 @@ Seeds TextSeeds() {
       {"duration", {"600", "1d12h", "1.5 hours", "02:00:00", "daily", "1y6mo", "500ms"}},
       {"point_in_time", {"2026-12-30T23:00:00+01:00", "23:00", "yesterday 9:30", "10m ago"}},
       {"txn_json", TransactionTexts()},
+      {"copy_state",
+       {R"({"unsynced":[[1,2]],"partial_files":{"a":{"source":"b","copied":[[0,4],[8,9]]}}})",
+        mirroring::FormatTargetState({})}},
       {"config", {kChunkserver, kMetaserver}},
       {"mount_table", {kMountInfo, "m1,[::1]:/home/a,b", "unix:/a\\:/b\\,c:/sub", "ro,a=\\,b"}},
       {"mount_options",

@@ -84,6 +84,13 @@ snapshot restore {mount}/set one --to {mount}/restored
 clone {mount}/file {mount}/clone
 job ls --mount {mount} ~
 snapshot rm {mount}/set one --dry-run
+copy {mount}/set {root}/copy --verify
+mirror add {mount}/set site --every 1h
+mirror run {mount}/set site {root}/site
+mirror ls {mount}
+mirror verify {mount}/set site {root}/site
+mirror promote {root}/site
+mirror rm {mount}/set site
 freeze {mount}/set --notice 1h
 thaw {mount}/set --no-wait
 trash set {mount} --keep 1d
@@ -187,6 +194,7 @@ def masked(text, root):
     text = re.sub(rf"(?<!\S){re.escape(socket.gethostname())}(?!\w)", "HOST", text)
     text = re.sub(r"\b[0-9a-f]{8}-[0-9a-f]+-[0-9a-f]+\b", "TAG", text)
     text = re.sub(r"\b[0-9a-f]{8,}\b|[0-9]+(\.[0-9]+)*", "N", text)
+    text = re.sub(r"N seconds? before", "N seconds before", text)
     text = re.sub(r"( +(-|N [um]?s)){2} +N +(-|N [um]?s)$", " LATENCIES", text, flags=re.M)
     return re.sub(r" +", " ", re.sub(r"N ([KMGTP]i)?B\b", "BYTES", text))
 

@@ -7,18 +7,20 @@ from harness import main, run
 from mounts.accepted_writes_test import extra_mount
 from users.shared_host import ADA, BEN, become, refusal_of, script_as, shared_host, started_as
 
-# These need a certificate, or do not touch the cluster's files.
+# These need a certificate, do not touch the cluster's files, or need a second directory.
 NOT_THROUGH_MOUNT = {
     "dev", "config", "tls", "cluster", "upgrade", "mount", "umount", "resume", "export", "session",
     "status", "events", "top", "df", "feed", "copies", "pool", "server", "disk", "meta",
     "repair", "scrub", "fsck", "log", "bench", "debug", "version", "manual", "completion",
-    "quota set", "quota ls", "quota rm", "layout set", "lock ls", "lock break", "stats", "doctor"}
+    "quota set", "quota ls", "quota rm", "layout set", "lock ls", "lock break", "stats", "doctor",
+    "copy", "mirror verify", "mirror promote"}
 
 FIXTURE = """
     mkdir ice thawed; cairn queue create q; cairn queue put q --name a x
     for name in file one two old1 old2 gone q/.twin; do echo text >$name; chmod {files} $name; done
     chmod {files} q/a; chmod {directories} . q ice thawed; cairn freeze thawed
     cairn snapshot create . s; cairn snapshot create . unwanted; rm old1 old2 gone
+    cairn mirror add . backup; cairn mirror add . unwanted
 """
 LIST, OWN, CREATE = "ls .", "touch -d @1 .", "mktemp -p ."
 
@@ -51,6 +53,10 @@ ROWS = {
     "snapshot restore": ("old1 s", "cp .snapshots/s/old2 old2"),
     "snapshot schedule": (". --every 1d --keep 2d", OWN),
     "snapshot rm": (". unwanted", OWN),
+    "mirror add": (". mine", OWN),
+    "mirror ls": (".", LIST),
+    "mirror run": (". backup -- true", f"test -O . || {OWN}"),  # A read-only mount suffices.
+    "mirror rm": (". unwanted", OWN),
     "job ls": ("--mount .", "stat ."),
     "job cancel": ("99999 --mount . 2>&1 | grep 'job 99999 does not exist'",
                    "python3 -c 'import os; exit(os.statvfs(\".\").f_flag & os.ST_RDONLY)'"),

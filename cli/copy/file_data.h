@@ -1,0 +1,31 @@
+// Copies and compares the bytes of regular files.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "cli/copy/byte_ranges.h"
+#include "cli/copy/node.h"
+
+namespace cairn::copying {
+
+// Gets each range once it is finished, and how many bytes of the source were read for it. An error
+// ends the operation.
+using OnRange = std::function<Status(Range, uint64_t read_bytes)>;
+
+// Holes of a sparse source stay holes. Unless it `overwrites` data, the target must have a hole in
+// the range, or the same bytes as the source.
+Status CopyRange(const Node& source, const Node& target, Range range, bool overwrites,
+                 const OnRange& on_range);
+
+// Reads all bytes of both files, also those of holes, after dropping their cached pages.
+Result<bool> HasSameBytes(const Node& source, const Node& target, const OnRange& on_range);
+// The same for a range that both files have. It may read from the page cache.
+Result<bool> HasSameRange(const Node& source, const Node& target, Range range,
+                          const OnRange& on_range);
+
+// Takes one file in two Cairn snapshots, and returns ranges outside of which they are equal once
+// the older one has the size of the newer one. It reads no data.
+Result<ByteRanges> FindChangedRanges(const Node& older, const Node& newer);
+
+}  // namespace cairn::copying

@@ -1,0 +1,222 @@
+#include "cli/copy/file_transfer.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "cli/copy/file_data.h"
+#include "common/hash.h"
+
+namespace cairn::copying {
+namespace {
+
+// Each worker reads this much in order, so that the source's readahead pays.
+constexpr uint64_t kPieceBytes = 64u << 20;
+constexpr uint64_t kMaxPieces = 4096;  // Pieces of a huge, mostly sparse file are larger.
+constexpr uint64_t kMaxWorkersPerFile = 4;
+
+std::string VersionOf(const std::string& name, const Stat& source) {
+  return fmt::format("{:x} {} {} {} {}", NameHash(name), source.st_ino, source.st_size,
+                     Nanoseconds(source.st_mtim), Nanoseconds(source.st_ctim));
+}
+
+// Opening a FIFO that has just taken the file's place must not block.
+Result<Node> OpenRegular(int directory, const std::string& name, int flags) {
+  ASSIGN_OR_RETURN(Node file, OpenAt(directory, name, flags | O_NONBLOCK));
+  if (S_ISREG(file.status.st_mode)) return file;
+  return Fail(ErrorCode::kIoError, "it was replaced while it was being copied");
+}
+
+// It is finished when the last worker releases it.
+class Transfer {
+ public:
+  Transfer(Walk& walk, Entry entry, std::function<void(const Status&)> done)
+      : walk_(walk), entry_(std::move(entry)), done_(std::move(done)) {}
+  Transfer(const Transfer&) = delete;
+  Transfer& operator=(const Transfer&) = delete;
+  ~Transfer() { done_(Finish()); }
+
+  // Returns the number of workers that it can use.
+  uint64_t Begin() {
+    const Result<ByteRanges> ranges = Open();
+    const absl::MutexLock lock(&mu_);
+    status_ = internal::StatusOf(ranges);
+    if (!ranges) return 0;
+    pending_ = *ranges;
+    const uint64_t bytes = pending_.CountBytes();
+    walk_.report.visited_bytes += SizeOf(source_.status) - bytes;
+    return std::min(std::max(bytes / kPieceBytes, pending_.ranges().size() / 8) + 1,
+                    kMaxWorkersPerFile);
+  }
+
+  void Work(bool is_first) {
+    const Result<Node> own = is_first ? Node() : Reopen(source_, O_RDONLY);
+    if (!own) return;  // The first worker does it all.
+    const OnRange on_range = [this](Range range, uint64_t read_bytes) {
+      walk_.report.visited_bytes += range.size();
+      walk_.report.copied_bytes += read_bytes;
+      if (is_resumable()) walk_.checkpoints->NoteCopied(temporary_name_, version_, range);
+      return walk_.Pace(read_bytes);
+    };
+    for (Range piece = NextPiece(OkStatus()); !piece.empty();)
+      piece = NextPiece(CopyRange(is_first ? source_ : *own, target_, piece, is_patch_, on_range));
+  }
+
+ private:
+  int target_directory() const { return entry_.directory->target.get(); }
+  bool is_large() const { return SizeOf(source_.status) >= kLargeFileBytes; }
+  bool is_resumable() const { return is_large() && !temporary_name_.empty(); }
+
+  Range NextPiece(const Status& previous) {
+    const absl::MutexLock lock(&mu_);
+    if (status_.ok()) status_ = previous;
+    const uint64_t share = SizeOf(source_.status) / kMaxPieces / kPieceBytes * kPieceBytes;
+    return status_.ok() ? pending_.TakeFirst(std::max(kPieceBytes, share)) : Range();
+  }
+
+  // Opens both files, and returns what has to be copied.
+  Result<ByteRanges> Open() {
+    ASSIGN_OR_RETURN(source_, OpenRegular(entry_.directory->source.get(), entry_.name, O_RDONLY));
+    version_ = VersionOf(entry_.name, source_.status);
+    const ByteRanges all = ByteRanges().Complement(SizeOf(source_.status));
+    if (MayChangeInPlace()) {
+      std::optional<ByteRanges> changed = FindPatch();
+      // A new file would leave the other links behind.
+      if (changed || entry_.target->st_nlink > 1) {
+        is_patch_ = changed.has_value();
+        RETURN_IF_ERROR(OpenInPlace());
+        return changed.value_or(all);
+      }
+    }
+    if (MayBeSpoiled()) {
+      is_patch_ = true;
+      RETURN_IF_ERROR(OpenInPlace());
+      return all;
+    }
+    if (const std::optional<ByteRanges> copied = ResumePartial())
+      return copied->Complement(SizeOf(source_.status));
+    const bool needs_temporary = entry_.target || is_large();
+    const std::string name = needs_temporary ? NewTemporaryName() : entry_.name;
+    ASSIGN_OR_RETURN(target_, OpenAt(target_directory(), name, O_WRONLY | O_CREAT | O_EXCL));
+    created_name_ = name;
+    if (needs_temporary) temporary_name_ = name;
+    return all;
+  }
+
+  // A failed patch may have left a large file that is no version at all, and no space beside it.
+  bool MayBeSpoiled() const {
+    return !walk_.order.source_is_live && entry_.is_distrusted && is_large() && entry_.target &&
+           S_ISREG(entry_.target->st_mode) && entry_.target->st_nlink == 1;
+  }
+
+  // More links than the source has would belong to somebody else, such as `cp -al`.
+  bool MayChangeInPlace() const {
+    const Change* change = entry_.change;
+    return change != nullptr && !change->older_path.empty() && entry_.target &&
+           S_ISREG(entry_.target->st_mode) && !entry_.is_distrusted &&
+           entry_.target->st_nlink <= entry_.source.st_nlink +
+                                          (entry_.source.st_nlink > 1 ? 1 : 0) +
+                                          (change->is_link ? 1 : 0);
+  }
+
+  std::optional<ByteRanges> FindPatch() const {
+    const KnownChanges& changes = walk_.order.changes;
+    if (!is_large()) return std::nullopt;
+    const Result<Node> path = OpenBelow(changes.older_snapshot->get(), entry_.change->older_path);
+    if (!path || !S_ISREG(path->status.st_mode)) return std::nullopt;
+    const Stat& target = *entry_.target;
+    const bool is_older =
+        target.st_size == path->status.st_size && HasSameTime(path->status, target);
+    // Patching again completes an interrupted patch, but not an interrupted rewrite.
+    const bool is_half_patched = Nanoseconds(target.st_ctim) >= changes.patched_since &&
+                                 target.st_size == source_.status.st_size && target.st_nlink == 1;
+    if (!is_older && !is_half_patched) return std::nullopt;
+    const Result<Node> older = Reopen(*path, O_RDONLY);
+    if (!older) return std::nullopt;
+    Result<ByteRanges> changed = FindChangedRanges(*older, source_);
+    if (changed) ::posix_fadvise(source_.get(), 0, 0, POSIX_FADV_RANDOM);
+    return changed ? std::optional(*std::move(changed)) : std::nullopt;
+  }
+
+  Status OpenInPlace() {
+    ASSIGN_OR_RETURN(const Node path, OpenRegular(target_directory(), entry_.name, O_PATH));
+    GrantOwner(path, S_IWUSR);
+    ASSIGN_OR_RETURN(target_, Reopen(path, O_WRONLY));
+    return Check(::ftruncate(target_.get(), is_patch_ ? source_.status.st_size : 0),
+                 "cannot set the size");
+  }
+
+  std::optional<ByteRanges> ResumePartial() {
+    for (const std::string& name : entry_.directory->partial_files) {
+      const auto partial = walk_.checkpoints->FindPartial(name);
+      if (!partial || partial->source != version_) continue;
+      Result<Node> file = OpenRegular(target_directory(), name, O_WRONLY);
+      if (!file || file->status.st_nlink != 1) continue;
+      target_ = *std::move(file);
+      created_name_ = temporary_name_ = name;
+      return partial->copied;
+    }
+    return std::nullopt;
+  }
+
+  // Some file systems report a failed write only when a descriptor is closed.
+  Status Flush() const {
+    Stat written{};
+    RETURN_IF_ERROR(Check(::fstat(target_.get(), &written), "cannot stat"));
+    if (written.st_size != source_.status.st_size) {
+      RETURN_IF_ERROR(
+          Check(::ftruncate(target_.get(), source_.status.st_size), "cannot set the size"));
+    }
+    if (created_name_ != entry_.name) return Check(::fsync(target_.get()), "cannot write");
+    return Check(::close(::dup(target_.get())), "cannot write");
+  }
+
+  Status Finish() {
+    absl::ReleasableMutexLock lock(&mu_);
+    Status status = status_;
+    lock.Release();
+    if (status.ok()) status = Flush();
+    Status attributes;
+    if (status.ok()) attributes = CopyAttributes(source_, target_, walk_.order.tuning.preserved);
+    if (status.ok() && !temporary_name_.empty()) {
+      status = Check(::renameat(target_directory(), temporary_name_.c_str(), target_directory(),
+                                entry_.name.c_str()),
+                     "cannot rename");
+    }
+    // The next run continues a large file if only the source has failed to answer.
+    if (!status.ok() && is_resumable() && !CheckResponds(walk_.source_root).ok()) return status;
+    if (is_resumable()) walk_.checkpoints->Forget(temporary_name_);
+    if (!status.ok() && !created_name_.empty())
+      (void)::unlinkat(target_directory(), created_name_.c_str(), 0);
+    RETURN_IF_ERROR(status);
+    ++walk_.report.copied_files;
+    RETURN_IF_ERROR(attributes);
+    return walk_.order.source_is_live ? CheckUnchanged(source_, target_) : OkStatus();
+  }
+
+  Walk& walk_;
+  const Entry entry_;
+  const std::function<void(const Status&)> done_;
+  Node source_;
+  Node target_;
+  std::string version_;
+  std::string created_name_;  // Empty if the file is changed in place.
+  std::string temporary_name_;
+  bool is_patch_ = false;
+  absl::Mutex mu_;
+  ByteRanges pending_ ABSL_GUARDED_BY(mu_);
+  Status status_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace
+
+void TransferFile(Walk& walk, const Entry& entry, std::function<void(const Status&)> done) {
+  const auto transfer = std::make_shared<Transfer>(walk, entry, std::move(done));
+  const uint64_t workers = transfer->Begin();
+  for (uint64_t i = 1; i < workers; ++i) walk.tasks.Push([transfer] { transfer->Work(false); });
+  if (workers > 0) transfer->Work(true);
+}
+
+}  // namespace cairn::copying

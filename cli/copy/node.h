@@ -1,0 +1,73 @@
+// System calls on the files of a tree. All are relative to an open directory and follow no symbolic
+// link, so a user who changes the tree meanwhile cannot lead a copy out of it. Errors name the
+// operation but not the path.
+#pragma once
+
+#include <sys/stat.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/descriptor.h"
+#include "common/status.h"
+
+namespace cairn::copying {
+
+using Stat = struct stat;
+using FileId = std::pair<dev_t, ino_t>;
+
+inline FileId IdOf(const Stat& status) {
+  return {status.st_dev, status.st_ino};
+}
+inline uint64_t SizeOf(const Stat& status) {
+  return static_cast<uint64_t>(status.st_size);
+}
+int64_t Nanoseconds(const timespec& time);
+
+// An open file of any type, and its attributes at the time of the open.
+struct Node {
+  Descriptor descriptor;
+  Stat status{};
+
+  int get() const { return descriptor.get(); }
+  // Leads to this very file, even if it is a symbolic link or was opened with O_PATH.
+  std::string ProcPath() const;
+  Node Duplicate() const;
+};
+
+// Returns the error of a system call that has returned `result`.
+Status Check(int64_t result, std::string_view what);
+
+// Opens a directory that the user has named, and so follows symbolic links.
+Result<Node> OpenRoot(const std::string& path);
+// Reading does not change the access time, if the caller may ask for that.
+Result<Node> OpenAt(int directory, const std::string& name, int flags);
+Result<Node> Reopen(const Node& node, int flags);
+// Opens a relative path with O_PATH. The empty path is `root` itself.
+Result<Node> OpenBelow(int root, std::string_view path);
+Result<std::optional<Stat>> StatAt(int directory, const std::string& name);
+Result<std::string> ReadLink(int directory, const std::string& name);
+// The names are sorted. It may stop once it has `enough` of them.
+Result<std::vector<std::string>> ListNames(const Node& directory, size_t enough = SIZE_MAX);
+
+// Gives the owner these permissions, unless the caller is root. A later error shows a failure.
+void GrantOwner(const Node& node, mode_t permissions);
+// Keeps a file that root creates in a user's state directory accessible to that user.
+void CopyOwner(const Node& directory, const Node& file);
+// Removes the entry with everything below it, but enters no other file system. It may be missing.
+Status RemoveTree(const Node& directory, const std::string& name);
+// Returns whether `ancestor` is the directory or one of its parents.
+bool LiesIn(const Node& directory, FileId ancestor);
+bool IsOnCairn(const Node& node);
+// Fails if the file system no longer answers, or the directory has gone.
+Status CheckResponds(const Node& directory);
+
+// Replaces a small file atomically and durably.
+Status SaveFileAt(const Node& directory, const std::string& name, std::string_view contents);
+Result<std::optional<std::string>> LoadFileAt(const Node& directory, const std::string& name);
+
+}  // namespace cairn::copying

@@ -1,0 +1,67 @@
+// A pass that leaves the copying to a backup program.
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <cerrno>
+#include <filesystem>
+
+#include "cli/files/change_text.h"
+#include "cli/mirror/child_command.h"
+#include "cli/mirror/passes.h"
+
+namespace cairn::mirroring {
+namespace {
+
+// The command inherits the lock on its snapshot, so it counts even if this process was killed.
+Status ReleaseLeftovers(const Mirror& mirror) {
+  for (const v1::SnapshotInfo& snapshot : mirror.status.snapshots()) {
+    if (snapshot.name() != "mirror-" + mirror.name()) {
+      return Status::Error(ErrorCode::kInvalidArgument,
+                           "mirror {} copies to a directory: add another one for a command",
+                           mirror.name());
+    }
+    const Result<Node> root = mirror.source.OpenSnapshot(snapshot);
+    if (root && ::flock(root->get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+      return Status::Error(ErrorCode::kInUse, "mirror {} is already running", mirror.name());
+    RETURN_IF_ERROR(mirror.source.Release(mirror.name(), snapshot.id()));
+  }
+  return OkStatus();
+}
+
+Result<int> RunInSnapshot(const Mirror& mirror, const v1::SnapshotInfo& snapshot,
+                          std::vector<std::string> words) {
+  ASSIGN_OR_RETURN(const Node root, mirror.source.OpenSnapshot(snapshot));
+  (void)::flock(root.get(), LOCK_EX | LOCK_NB);
+  std::error_code error;
+  const std::string path = std::filesystem::read_symlink(root.ProcPath(), error);
+  // A relative program is the caller's, and not one in the snapshot.
+  if (words[0].find('/') != std::string::npos)
+    words[0] = std::filesystem::absolute(words[0], error);
+  return RunChild({std::move(words), {"PWD=" + path, "CAIRN_MIRROR_SNAPSHOT=" + path}, root.get()});
+}
+
+}  // namespace
+
+Result<ExitCode> RunBackupCommand(const Mirror& mirror, const std::vector<std::string>& words,
+                                  const Console& console) {
+  RETURN_IF_ERROR(ReleaseLeftovers(mirror));
+  ASSIGN_OR_RETURN(const v1::SnapshotInfo snapshot, mirror.source.TakeFor(mirror.name(), ""));
+  const Result<int> code = RunInSnapshot(mirror, snapshot, words);
+  Status recorded;
+  if (code && *code == 0) {
+    v1::MirrorReport report;
+    report.set_completed(snapshot.id());
+    recorded = mirror.source.Report(mirror.name(), report);
+  } else if (code) {
+    const std::string message = fmt::format("{} exited with code {}", QuotedPath(words[0]), *code);
+    console.err << "cairn: " << message << ", so this pass does not count as a backup\n";
+    mirror.source.ReportError(mirror.name(), message);
+  }
+  const Status released = mirror.source.Release(mirror.name(), snapshot.id());
+  if (!released.ok()) console.err << "cairn: the snapshot stays: " << released.message() << "\n";
+  RETURN_IF_ERROR(code);
+  RETURN_IF_ERROR(recorded);
+  return static_cast<ExitCode>(*code);
+}
+
+}  // namespace cairn::mirroring

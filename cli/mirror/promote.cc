@@ -1,0 +1,137 @@
+// Failover: makes a target usable without its source.
+#include <algorithm>
+#include <cstdio>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "cli/files/change_text.h"
+#include "cli/mirror/apply_changes.h"
+#include "cli/mirror/passes.h"
+#include "cli/mirror/target_changes.h"
+#include "cli/output/quantities.h"
+#include "common/units.h"
+
+namespace cairn::mirroring {
+namespace {
+
+constexpr int kAttemptsWhenFull = 6;
+constexpr std::chrono::seconds kTimeToFreeSpace(10);
+
+Status NoTarget(const MirrorTarget& target) {
+  return target.WithPath({ErrorCode::kNotFound, "it is not the target of a mirror"});
+}
+
+Result<TargetState> LockToPromote(MirrorTarget& target) {
+  const Result<std::optional<TargetState>> unlocked = LoadTargetState(target.root());
+  if (!unlocked) return Fail(target.WithPath(unlocked.error()));
+  if (!*unlocked) return Fail(NoTarget(target));
+  if (const Status locked = target.Lock(); !locked.ok()) {
+    if (locked.code() != ErrorCode::kInUse) return Fail(locked);
+    return Fail(ErrorCode::kInUse, "{}: stop 'cairn mirror run' first", locked.message());
+  }
+  ASSIGN_OR_RETURN(const std::optional<TargetState> state, target.LoadState());
+  if (!state) return Fail(NoTarget(target));
+  return *state;
+}
+
+Status RefuseInconsistent(const TargetState& state, const MirrorTarget& target) {
+  const char* cause = "its last pass is incomplete, and cannot be undone";
+  if (target.cairn() != nullptr) cause = "the snapshot of its last complete pass was removed";
+  if (state.was_changed) cause = "it was restored or changed, and its age is unknown";
+  if (state.published_time == 0 && !state.was_changed) cause = "no pass to it has completed";
+  return target.WithPath(
+      Status::Error(ErrorCode::kNotEmpty, "{} (--force promotes its files as they are)", cause));
+}
+
+// If the unfinished pass has filled the cluster, the snapshot of its files must go too. Each
+// attempt removes more of them, and their space is freed in the background.
+Status UndoPass(const v1::SnapshotInfo& published, bool keeps_present,
+                const PromoteOptions& options, MirrorTarget& target, const Console& console) {
+  for (int attempt = 1;; ++attempt) {
+    copying::CopyReport report(console, options.json);
+    ASSIGN_OR_RETURN(const v1::SnapshotInfo present, KeepPresentState(target, "promote", report));
+    const Status undone = RollBack(published, present, options.tuning, target, report);
+    if (undone.ok()) return undone;
+    if (!report.lacks_space && !copying::IsLackOfSpace(undone)) return undone;
+    if (keeps_present || attempt == kAttemptsWhenFull) {
+      return Status::Error(
+          undone.code(), "{}: free some space, for example that of the snapshot {}, and try again",
+          undone.message(), present.name());
+    }
+    report.Say("removing that snapshot to free its space, and trying again");
+    RETURN_IF_ERROR(target.cairn()->RemoveSnapshot(present.name()));
+    std::this_thread::sleep_for(kTimeToFreeSpace);
+  }
+}
+
+// Returns whether the target equals the published snapshot afterwards.
+Result<bool> ReturnToPublished(const PromoteOptions& options, const TargetState& state,
+                               MirrorTarget& target, const Console& console) {
+  if (state.published_time == 0) return false;
+  if (target.cairn() == nullptr) return state.is_clean();
+  ASSIGN_OR_RETURN(const auto published, target.cairn()->FindSnapshot(state.published_copy));
+  if (!published) return false;
+  ASSIGN_OR_RETURN(const bool is_changed, IsChangedByOthers(state, target));
+  RETURN_IF_ERROR(UndoPass(*published, is_changed, options, target, console));
+  if (!state.is_clean()) console.err << "cairn: a later pass was incomplete, and is undone\n";
+  return true;
+}
+
+// An interrupted pass keeps what it is renaming out of sight.
+Status RevealStagedFiles(MirrorTarget& target, const Console& console) {
+  const Node& state_directory = target.state_directory().node();
+  ASSIGN_OR_RETURN(const Node staging, target.OpenStaging());
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, copying::ListNames(staging));
+  if (names.empty()) return OkStatus();
+  const std::string name = "renamed-" + TimeForName();
+  copying::GrantOwner(target.root(), S_IRWXU);
+  RETURN_IF_ERROR(target.WithPath(copying::Check(
+      ::renameat(state_directory.get(), kStagingName, target.root().get(), name.c_str()),
+      "cannot rename")));
+  console.err << fmt::format("cairn: the last pass was renaming {}: see {}\n",
+                             CountText(names.size(), "file or directory", "files or directories"),
+                             QuotedPath(target.path() + "/" + name));
+  return OkStatus();
+}
+
+void PrintPromotion(const PromoteOptions& options, const TargetState& state,
+                    const Console& console) {
+  const auto age =
+      static_cast<uint64_t>(std::max<int64_t>(state.promoted_time - state.published_time, 0));
+  if (options.json) {
+    Json answer = {{"promoted_time", state.promoted_time}, {"consistent", state.is_clean()}};
+    if (state.is_clean())
+      answer.update({{"data_time", state.published_time}, {"age_seconds", age}});
+    return PrintJson(answer, console);
+  }
+  console.out << QuotedPath(options.target) << " is promoted, and accepts no more passes.\n";
+  if (!state.is_clean()) {
+    console.out << "Its files may be from different times.\n";
+    return;
+  }
+  console.out << fmt::format("Its data is from {}, {} before the promotion.\n",
+                             LocalTime(state.published_time), DurationInWords(age));
+}
+
+}  // namespace
+
+Result<ExitCode> PromoteTarget(const PromoteOptions& options, const Console& console) {
+  ASSIGN_OR_RETURN(MirrorTarget target, MirrorTarget::Open(options.target));
+  ASSIGN_OR_RETURN(TargetState state, LockToPromote(target));
+  if (state.promoted_time == 0) {
+    ASSIGN_OR_RETURN(const bool is_consistent, ReturnToPublished(options, state, target, console));
+    if (!is_consistent && !options.force) return Fail(RefuseInconsistent(state, target));
+    if (!is_consistent) RETURN_IF_ERROR(RevealStagedFiles(target, console));
+    RETURN_IF_ERROR(target.ClearStaging());
+    RETURN_IF_ERROR(copying::RemoveTree(target.state_directory().node(), copying::kProgressName));
+    state.base = is_consistent ? state.published : 0;
+    state.pass = 0;
+    state.was_changed = false;
+    state.promoted_time = SystemClock().WallNow().seconds;
+    RETURN_IF_ERROR(target.SaveState(state));
+  }
+  PrintPromotion(options, state, console);
+  return ExitCode::kOk;
+}
+
+}  // namespace cairn::mirroring

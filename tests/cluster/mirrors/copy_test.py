@@ -1,0 +1,276 @@
+"""`cairn copy` (docs/operations/copy.md)."""
+
+import contextlib
+import json
+import os
+import pathlib
+import random
+import signal
+import subprocess
+import tempfile
+
+from harness import binaries, cluster, main, mount_image, run, scaled, wait_until
+from mirrors.trees import (ADA, BEN, MIB, assert_equal, cairn, change_randomly, fails,
+                           make_awkward_tree, overwrite_unnoticed, result_of)
+
+SMALL = {"meta": 1, "chunkservers": 1, "copies": 1}
+
+
+@contextlib.contextmanager
+def local_trees():
+    with tempfile.TemporaryDirectory() as top:
+        os.chmod(top, 0o777)
+        source = pathlib.Path(top, "source")
+        source.mkdir()
+        yield source, pathlib.Path(top, "target")
+
+
+@contextlib.contextmanager
+def mounted(kind, place, *options):
+    place.mkdir(exist_ok=True)
+    run("mount", "-t", kind, *options, kind, place)
+    try:
+        yield place
+    finally:
+        run("umount", place)
+
+
+@contextlib.contextmanager
+def copying(*words):
+    process = subprocess.Popen([binaries() / "cairn", "copy", *words], text=True,
+                               stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    try:
+        yield process
+    finally:
+        process.kill()
+        process.communicate()
+
+
+def saved_bytes(target):
+    with contextlib.suppress(FileNotFoundError):
+        files = json.loads((target / ".cairn-copy/progress").read_text())["partial_files"]
+        return sum(end - begin for file in files.values() for begin, end in file["copied"])
+    return 0
+
+
+def everything_arrives_and_a_second_run_copies_only_changes():
+    with cluster(**SMALL) as c, local_trees() as (source, restored):
+        make_awkward_tree(source)
+        target = c.mount / "imported"
+        assert "missing plain\n" in cairn("copy", "-n", source, target).stdout
+        assert not target.exists()
+        assert "no differences" in cairn("copy", source, target, "--verify").stdout
+        assert_equal(source, target)
+        assert not (target / ".cairn-copy").exists()
+        assert (target / "sparse").stat().st_blocks < 100
+        again = result_of("copy", source, target)
+        assert again["copied_files"] == again["compared_bytes"] == 0, again
+
+        overwrite_unnoticed(source / "linked")
+        os.setxattr(source / "plain", "user.long", b"other")
+        assert "different" in cairn("copy", "-n", source, target).stdout
+        assert result_of("copy", source, target)["copied_files"] == 1
+        cairn("copy", target, restored)
+        assert_equal(source, restored)
+
+        overwrite_unnoticed(target / "plain")
+        fails(7, "different plain", "copy", source, target, "--verify", "--dry-run")
+        assert result_of("copy", source, target, "--compare-all")["copied_files"] == 1
+        assert_equal(source, target)
+
+
+def repeated_copies_follow_random_changes():
+    seed = int(os.environ.get("CAIRN_SEED", 1))
+    print(f"     CAIRN_SEED={seed}")
+    chance = random.Random(seed)
+    with local_trees() as (source, target):
+        for _ in range(scaled(25, 500)):
+            change_randomly(source, chance, 15)
+            # A file in a renamed directory has no newer change time, so its own time must differ.
+            for path in source.rglob("*"):
+                if path.lstat().st_mtime == 7:
+                    os.utime(path, follow_symlinks=False, ns=(0, chance.randrange(1 << 60)))
+            cairn("copy", source, target, "--delete", "--allow-empty")
+            assert_equal(source, target)
+
+
+def the_removal_of_a_link_hides_no_change():
+    with local_trees() as (source, target):
+        (source / "file").write_text("contents")
+        os.link(source / "file", source / "link")
+        cairn("copy", source, target)
+        overwrite_unnoticed(source / "file")
+        (source / "link").unlink()
+        cairn("copy", source, target, "--delete")
+        assert_equal(source, target)
+
+
+def a_renamed_directory_hides_no_change():
+    with local_trees() as (source, target):
+        for name in ("v1", "v2"):
+            (source / name).mkdir()
+            (source / name / "VERSION").write_text(name)
+            os.utime(source / name / "VERSION", (1, 1))
+        cairn("copy", source, target)
+        (source / "v1").rename(source / "old")
+        (source / "v2").rename(source / "v1")
+        cairn("copy", source, target, "--delete")
+        assert_equal(source, target)
+        assert result_of("copy", source, target)["compared_bytes"] == 0
+
+
+def a_killed_copy_continues_inside_a_large_file():
+    with local_trees() as (source, target):
+        (source / "large").write_bytes(os.urandom(48 * MIB))
+        with copying(source, target, "--limit", "4M") as first:
+            saved = wait_until(lambda: saved_bytes(target), 60, "a checkpoint")
+            fails(6, "another process", "copy", source, target)
+            assert first.poll() is None
+        assert not (target / "large").exists()
+        assert result_of("copy", source, target)["copied_bytes"] <= 48 * MIB - saved
+        assert_equal(source, target)
+
+
+def files_that_an_interrupted_copy_has_not_synced_are_compared():
+    with local_trees() as (source, target):
+        (source / "a").write_text("contents")
+        (source / "b").write_bytes(os.urandom(MIB))
+        with copying(source, target, "--limit", "1k", "-j1"):
+            wait_until((target / "b").exists, 60, "the second file", backs_off=False)
+        overwrite_unnoticed(target / "a")  # As after a power cut.
+        cairn("copy", source, target)
+        assert_equal(source, target)
+
+
+def nothing_is_deleted_for_an_empty_unmounted_or_unreadable_source():
+    with local_trees() as (source, target):
+        with mounted("tmpfs", source / "disk") as disk:
+            (disk / "file").write_text("kept")
+            (source / "other").write_text("kept")
+            cairn("copy", source, target)
+        for _ in range(2):
+            fails(7, "a file system may be missing", "copy", source, target, "--delete")
+            cairn("copy", source, target)
+        with mounted("tmpfs", source):
+            fails(6, "the source is empty", "copy", source, target, "--delete")
+        run("chown", "-R", ADA, target)
+        (source / "disk").chmod(0o700)
+        fails(7, "disk: cannot open: Permission denied", "copy", source, target, "--delete",
+              "--without", "owners", user=ADA)
+        assert (target / "disk/file").read_text() == (target / "other").read_text() == "kept"
+        cairn("copy", source, target, "--delete", "--allow-empty")
+        assert_equal(source, target)
+        fails(2, "lies inside it", "copy", source, source / "disk/below")
+        fails(2, "would remove it", "copy", source / "disk", source, "--delete")
+
+
+def what_cannot_be_copied_is_listed_and_the_rest_arrives():
+    with local_trees() as (source, target):
+        for name in ("labelled", "shared", "theirs"):
+            (source / name).write_text(name)
+        os.setxattr(source / "labelled", "user.label", b"x")
+        run("setfacl", "-m", f"u:{ADA}:r", source / "shared")
+        with mounted("ramfs", target):
+            for _ in range(2):
+                result = fails(7, "2 paths could not be copied", "copy", source, target)
+                assert "shared: cannot store the ACL" in result.stderr, result
+            cairn("copy", source, target, "--without", "acls,xattrs", "--verify")
+        (source / "huge").write_bytes(os.urandom(6 * MIB))
+        with mounted("tmpfs", target, "-o", "size=5m"):
+            fails(7, "huge: cannot write: No space left", "copy", source, target, "-j1",
+                  "--without", "xattrs")
+            assert sorted(os.listdir(target)) == ["labelled", "shared", "theirs"]
+
+
+def an_ordinary_user_copies_read_only_trees():
+    with local_trees() as (source, target):
+        (source / "objects").mkdir()
+        (source / "objects/pack").write_text("one")
+        os.setxattr(source / "objects/pack", "user.a", b"1")
+        run("chown", "-R", f"{ADA}:{ADA}", source)
+        run("chmod", "-R", "a-w", source)
+        cairn("copy", source, target, user=ADA)
+        (source / "objects/pack").rename(source / "objects/other")
+        cairn("copy", source, target, "--delete", user=ADA)
+        assert_equal(source, target)
+
+        (source / "objects/other").chmod(0o4755)
+        fails(7, "--without owners", "copy", source, f"{target}2", user=BEN)
+        cairn("copy", source, f"{target}2", "--without", "owners", user=BEN)
+        assert os.stat(f"{target}2/objects/other").st_mode & 0o7777 == 0o755
+
+
+def no_link_in_the_target_leads_out_of_it():
+    with local_trees() as (source, target), local_trees() as (outside, _):
+        (source / "directory").mkdir()
+        for path in (source / "directory/file", source / "file", source / "shared"):
+            path.write_text("new")
+        (outside / "file").write_text("old text")
+        target.mkdir()
+        (target / "directory").symlink_to(outside)
+        (target / "file").symlink_to(outside / "file")
+        (target / "extra").symlink_to(outside)
+        os.link(outside / "file", target / "shared")
+        cairn("copy", source, target, "--delete")
+        assert_equal(source, target)
+        assert (outside / "file").read_text() == "old text"
+
+
+def a_file_that_changes_meanwhile_is_named():
+    with local_trees() as (source, target):
+        (source / "log").write_bytes(os.urandom(3 * MIB))
+        with copying(source, target, "--limit", "1M") as process:
+            wait_until((target / "log").exists, 60, "the copy to begin", backs_off=False)
+            process.send_signal(signal.SIGSTOP)
+            overwrite_unnoticed(source / "log")
+            process.send_signal(signal.SIGCONT)
+            assert process.wait(60) == 7
+            assert "log: it changed while it was being copied" in process.stderr.read()
+        cairn("copy", source, target)
+        assert_equal(source, target)
+
+
+def a_copy_ends_when_its_mount_dies_and_then_resumes():
+    with cluster(mounts=2, **SMALL) as c, local_trees() as (source, _):
+        for number in range(300):
+            (source / str(number)).write_bytes(os.urandom(50_000))
+        with copying(source, c.mount / "copy", "--limit", "2M") as process:
+            wait_until((c.mount / "copy/150").exists, 60, "some files")
+            os.kill(c.pid("client1"), signal.SIGKILL)
+            assert process.wait(60) != 0
+            assert len(process.stderr.read().splitlines()) < 40
+        wait_until(lambda: cairn("copy", source, c.mounts[1] / "copy", check=False).returncode != 6,
+                   90, "the dead mount's lock to end")
+        assert_equal(source, c.mounts[1] / "copy")
+
+
+def a_million_files_need_little_memory():
+    files = scaled(50_000, 1_000_000)
+    with local_trees() as (source, target):
+        image = source.parent / "image"
+        run("mkfs.ext4", "-q", "-N", 2 * files + 9000, image, "4G")
+        mount_image(image, source)
+        try:
+            (source / "flat").mkdir()
+            for number in range(files):
+                os.mknod(source / f"flat/sample-of-a-data-set-{number:08}.jpg")
+            for _ in range(2):
+                with copying(source / "flat", source / "copy") as process:
+                    _, status, usage = os.wait4(process.pid, 0)
+                print(f"     {usage.ru_maxrss >> 10} MiB for {files} files")
+                assert status == 0 and usage.ru_maxrss < 256 << 10
+            assert len(os.listdir(source / "copy")) == files
+        finally:
+            run("umount", source)
+
+
+if __name__ == "__main__":
+    main(everything_arrives_and_a_second_run_copies_only_changes,
+         repeated_copies_follow_random_changes, the_removal_of_a_link_hides_no_change,
+         a_renamed_directory_hides_no_change, a_killed_copy_continues_inside_a_large_file,
+         files_that_an_interrupted_copy_has_not_synced_are_compared,
+         nothing_is_deleted_for_an_empty_unmounted_or_unreadable_source,
+         what_cannot_be_copied_is_listed_and_the_rest_arrives,
+         an_ordinary_user_copies_read_only_trees, no_link_in_the_target_leads_out_of_it,
+         a_file_that_changes_meanwhile_is_named, a_copy_ends_when_its_mount_dies_and_then_resumes,
+         a_million_files_need_little_memory)
