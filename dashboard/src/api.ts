@@ -175,6 +175,18 @@ export interface Queue {
   oldest_seconds: number;
 }
 
+export interface Mirror {
+  name: string;
+  directory: Int64;
+  path?: string;  // Base64
+  backup_time?: Time;
+  age_seconds: Int64;
+  is_behind: boolean;
+  error: string;
+  differences: Int64;
+  snapshots: unknown[];
+}
+
 export interface Overview {
   led: boolean;
   status: {
@@ -197,6 +209,7 @@ export interface Overview {
   room?: RoomUse;
   queues?: Queue[];
   queue_count?: Int64;
+  mirrors?: Mirror[];
   graces?: {disk: number, seconds_left: number}[];
   redundancy: RedundancyCell[];
   risks: {disk: number, only_copy_bytes: Int64}[];

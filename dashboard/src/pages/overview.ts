@@ -8,6 +8,7 @@ import type {Feed} from '../feed';
 import {bytes, count, counted, rate, sum} from '../format';
 import {figure, redraw} from '../widgets';
 import {timeline} from './events';
+import {mirrorsCard} from './mirrors';
 import {recoveryPanel} from './recovery';
 
 const SPANS = [
@@ -82,6 +83,7 @@ export function overviewPage(led: LedOverview, feed: Feed) {
         ${timeline(feed.events.slice(-4).reverse())}
       </section>
     </div>
+    ${mirrorsCard(led)}
     <section class="card">
       <div class="title"><h2>Activity</h2>${spanButtons()}</div>
       <div class="columns">
