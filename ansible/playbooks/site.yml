@@ -73,6 +73,10 @@
       ansible.builtin.import_role:
         name: client
 
+    - name: Run the mirrors
+      ansible.builtin.import_role:
+        name: mirror
+
 - name: Monitor the cluster
   hosts: cairn_metaservers
   gather_facts: false

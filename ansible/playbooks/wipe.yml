@@ -31,6 +31,12 @@
       changed_when: false
       check_mode: false
 
+    - name: Stop the mirrors
+      ansible.builtin.include_role:
+        name: mirror
+        tasks_from: wipe
+      when: "'cairn_clients' in group_names"
+
     - name: Unmount
       ansible.builtin.include_role:
         name: client
