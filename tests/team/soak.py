@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from chunk_files import differing_replicas, wanted_copies
+from failover import fail_over
 from footprint import Footprint
 from harness import run
 from recovery import await_healthy, eventually
@@ -31,7 +32,7 @@ class Soak:
         self._cluster, self._report, self._workers, self._faults = cluster, report, workers, faults
         self._judged_losses: collections.Counter[tuple[str, str]] = collections.Counter()
 
-    def run(self, seconds: float, checks_memory: bool, keeps_going: bool) -> None:
+    def run(self, seconds: float, checks_memory: bool, keeps_going: bool, fails_over: bool) -> None:
         self._cluster.create()
         before = Footprint(self._cluster)
         self._report.log(f"footprint at the start:{before}")
@@ -44,6 +45,12 @@ class Soak:
             self._check_lost_writes(since=began - LOSS_IS_FOUND_SECONDS)
             if self._report.failures and not keeps_going:
                 return
+        if fails_over:
+            self._report.log("destroying the cluster, and promoting the second site")
+            fail_over(self._cluster)
+            for worker in self._workers:
+                worker.verify()
+            return
         self._report.log("scrub")  # No workload reads the trash, or every snapshot.
         with self._checking("scrub"):
             eventually(self._scrub)
@@ -130,6 +137,8 @@ class Soak:
     def _delete_everything(self) -> None:
         self._report.log("deleting everything")
         cluster = self._cluster
+        for worker in self._workers:
+            worker.workload.tear_down()
         for area in SCHEDULES:
             self._cairn("snapshot", "schedule", cluster.path(WORKSTATION, area), "--off")
         directories = [worker.workload.directory for worker in self._workers]

@@ -40,6 +40,7 @@ class TeamCluster:
     def __init__(self, root: pathlib.Path, logs: pathlib.Path, network: Hosts) -> None:
         self.root, self.logs, self.network = root, logs, network
         self.bin = root / "bin"
+        self.second_site = root / "site2"  # The mirrors' targets lie here.
         self.hosts: list[ServerHost] = []
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self._metaservers = [network.address(number + 1) for number in range(METASERVERS)]
@@ -47,6 +48,7 @@ class TeamCluster:
     def create(self) -> None:
         run("mount", "-n", "--bind", "--make-shared", self.root, self.root)
         self.bin.mkdir()  # The users may have no access to the build directory.
+        self.second_site.mkdir(exist_ok=True)
         for suffix in ("", "-fuse", "-metaserver", "-chunkserver"):
             shutil.copy(binaries() / f"cairn{suffix}", self.bin)
         run(self.bin / "cairn", "tls", "init-ca", "--ca-dir", self.root / "ca")

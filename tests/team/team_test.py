@@ -13,6 +13,7 @@ import tempfile
 import traceback
 
 import sanitizers
+from failover import second_cluster
 from faults import Faults
 from harness import binaries
 from hosts import Hosts
@@ -42,6 +43,8 @@ def parse_arguments() -> argparse.Namespace:
                         help="keep the logs and the sanitizers' reports in a new directory in it")
     parser.add_argument("--keep-going", action="store_true",
                         help="do not stop at the first audit after a failure")
+    parser.add_argument("--failover", action="store_true",
+                        help="mirror to a second cluster, and run the last checks there")
     parser.add_argument("--hold", action="store_true",
                         help="after a failure, leave the cluster running until Ctrl-C")
     arguments = parser.parse_args()
@@ -91,8 +94,10 @@ def main() -> int:
         faults = Faults(cluster, report, arguments.seed).schedule(arguments.faults)
         try:
             # The sanitizers keep freed memory, and LeakSanitizer has its own check at the exit.
-            Soak(cluster, report, workers, faults).run(
-                arguments.minutes * 60, not is_sanitized, arguments.keep_going)
+            with second_cluster(cluster) if arguments.failover else contextlib.nullcontext():
+                Soak(cluster, report, workers, faults).run(
+                    arguments.minutes * 60, not is_sanitized, arguments.keep_going,
+                    arguments.failover)
         except Exception:
             report.fail("the cluster", traceback.format_exc())
         except KeyboardInterrupt:

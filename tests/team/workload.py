@@ -23,10 +23,11 @@ SCRATCH = "/scratch"  # Has one copy.
 
 KIB, MIB = 1 << 10, 1 << 20
 HANG_SECONDS = 600
-# It skips the snapshots from above, which are named by date and may be pruned at any time.
+# It skips the snapshots from above, which are named by date or mirror and may go at any time.
 EVICT_PAGES = b"""import os
 snapshots = next(os.walk(".snapshots"), ("", []))[1]
-tops = [".", *(f".snapshots/{name}" for name in snapshots if not name[0].isdigit())]
+tops = [".", *(f".snapshots/{name}" for name in snapshots
+               if not name[0].isdigit() and not name.startswith("mirror-"))]
 for directory, _, names in [each for top in tops for each in os.walk(top)]:
     for name in names:
         path = f"{directory}/{name}"
@@ -135,6 +136,9 @@ class Workload:
     def verify(self) -> None:
         """Checks all that was acknowledged, from another mount. Only an outage beyond the
         mounts' timeout excuses an error here."""
+
+    def tear_down(self) -> None:
+        """Undoes what would keep its files from being deleted."""
 
     def evict_pages(self) -> None:
         """Makes the next reads of this workload's files go to the servers."""

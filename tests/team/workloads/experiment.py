@@ -16,7 +16,9 @@ class Experiment(Workload):
         self.trees = {}
         self.generate_tree("model", 12, (KIB, 30 * KIB, 300 * KIB))
         original = ben.manifest("~/model")
-        ben("""for name in $(ls .snapshots 2>/dev/null); do cairn snapshot rm . $name; done
+        ben("""for name in $(ls .snapshots 2>/dev/null | grep ^before-); do
+                 cairn snapshot rm . $name
+               done
                rm -rf ./* ~/trial; cp -a ~/model .; cp -a ~/model ~/trial; sync .""")
         ben(f"cairn snapshot create . before-{number}")
         self.trees[f".snapshots/before-{number}/model"] = original

@@ -34,7 +34,7 @@ class Sqlite(Workload):
         return f'{SQLITE} ledger.db "{one * TRANSACTIONS}"'
 
     def check_newest_snapshot(self, must_exist):
-        names = self.ben("ls ../.snapshots").split()
+        names = [name for name in self.ben("ls ../.snapshots").split() if name[0].isdigit()]
         assert names or not must_exist, "the schedule has kept no snapshot"
         for name in names[-1:]:
             found = self.ben(f"""rm -f ~/ledger.db*; cp ../.snapshots/{name}/sqlite/* ~
