@@ -32,13 +32,16 @@ from .disks import SlowDisks
 from .hosts import SERVER_COUNT, Rack
 from .ingest import ingest
 from .targets import TARGETS, Cairn
+from .tree_copy import PACKAGES as COPY_PACKAGES
+from .tree_copy import tree_copy
 from .workloads import WORKLOADS, Bench, Row
 
 PACKAGES = ("e2fsprogs", "iproute2", "util-linux")
 DELAY_PACKAGES = ("vde-switch", "vde-wirefilter")
 QUICK_SCALE = 0.05
 DEFAULT_MBIT = 200
-ALL_WORKLOADS: dict[str, object] = {**WORKLOADS, **COPYING, "ingest": ingest}
+CAIRN_WORKLOADS = {**COPYING, "copy": tree_copy}  # Each starts a cluster of its own.
+ALL_WORKLOADS: dict[str, object] = {**WORKLOADS, **CAIRN_WORKLOADS, "ingest": ingest}
 # By what was measured, and then by target.
 Figures = dict[str, dict[str, list[Row]]]
 Rows = Generator[Row, None, None]
@@ -105,7 +108,7 @@ def measure_ingest(options: argparse.Namespace) -> Rows:
 
 def measure_copying(options: argparse.Namespace, workload: str) -> Rows:
     with unstarted_cairn(options) as cairn:
-        yield from COPYING[workload](cairn, QUICK_SCALE if options.quick else 1)
+        yield from CAIRN_WORKLOADS[workload](cairn, QUICK_SCALE if options.quick else 1)
 
 
 def cell(rows: list[Row]) -> str:
@@ -132,6 +135,8 @@ def prepare(options: argparse.Namespace) -> None:
     needed = [*PACKAGES, *(each for name in options.targets for each in TARGETS[name].packages)]
     if options.delay:
         needed += DELAY_PACKAGES
+    if "copy" in options.only and not (options.sweep or options.up):
+        needed += COPY_PACKAGES
     if options.install:
         packages.install(needed)
     if missing := packages.missing(needed):
@@ -144,7 +149,8 @@ def run_rounds(options: argparse.Namespace, figures: Figures) -> None:
     for target in options.targets * options.rounds:
         runs = [measure(options, target, workloads) for workloads in filter(None, racks)]
         if target == "cairn":
-            runs += [measure_copying(options, name) for name in COPYING if name in options.only]
+            runs += [measure_copying(options, name) for name in CAIRN_WORKLOADS
+                     if name in options.only]
             if "ingest" in options.only:
                 runs.append(measure_ingest(options))
         for rows in runs:
