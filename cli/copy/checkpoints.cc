@@ -24,6 +24,7 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
   StateDirectory state;
   ASSIGN_OR_RETURN(state.directory_, OpenAt(root.get(), name, O_RDONLY | O_DIRECTORY));
   ASSIGN_OR_RETURN(state.lock_, OpenAt(state.directory_.get(), kLockName, O_RDWR | O_CREAT));
+  CopyOwner(root, state.directory_);
   CopyOwner(state.directory_, state.lock_);
   struct flock whole{};
   whole.l_type = F_WRLCK;

@@ -80,7 +80,7 @@ class Transfer {
   Result<ByteRanges> Open() {
     ASSIGN_OR_RETURN(source_, OpenRegular(entry_.directory->source.get(), entry_.name, O_RDONLY));
     version_ = VersionOf(entry_.name, source_.status);
-    const ByteRanges all = ByteRanges().Complement(SizeOf(source_.status));
+    ByteRanges all = ByteRanges().Complement(SizeOf(source_.status));
     if (MayChangeInPlace()) {
       std::optional<ByteRanges> changed = FindPatch();
       // A new file would leave the other links behind.

@@ -112,8 +112,10 @@ void GrantOwner(const Node& node, mode_t permissions) {
 }
 
 void CopyOwner(const Node& directory, const Node& file) {
-  if (file.status.st_uid != directory.status.st_uid && file.status.st_nlink == 1)
-    (void)::fchown(file.get(), directory.status.st_uid, directory.status.st_gid);
+  Stat owner{};
+  if (::fstat(directory.get(), &owner) != 0 || file.status.st_uid == owner.st_uid) return;
+  if (S_ISDIR(file.status.st_mode) || file.status.st_nlink == 1)
+    (void)::fchown(file.get(), owner.st_uid, owner.st_gid);
 }
 
 Status RemoveTree(const Node& directory, const std::string& name) {

@@ -56,7 +56,7 @@ Result<std::vector<std::string>> ListNames(const Node& directory, size_t enough 
 
 // Gives the owner these permissions, unless the caller is root. A later error shows a failure.
 void GrantOwner(const Node& node, mode_t permissions);
-// Keeps a file that root creates in a user's state directory accessible to that user.
+// Keeps the state that root writes in a user's directory accessible to that user.
 void CopyOwner(const Node& directory, const Node& file);
 // Removes the entry with everything below it, but enters no other file system. It may be missing.
 Status RemoveTree(const Node& directory, const std::string& name);

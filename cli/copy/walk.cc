@@ -17,7 +17,7 @@ constexpr size_t kTemporaryDigits = 16;
 std::string Directory::PathOf(const std::string& entry) const {
   std::string path = entry;
   for (const Directory* at = this; at->parent != nullptr; at = at->parent.get())
-    path = path.empty() ? at->name : at->name + "/" + path;
+    path.insert(0, path.empty() ? at->name : at->name + "/");
   return path;
 }
 

@@ -50,7 +50,7 @@ Status UndoPass(const v1::SnapshotInfo& published, bool keeps_present,
   for (int attempt = 1;; ++attempt) {
     copying::CopyReport report(console, options.json);
     ASSIGN_OR_RETURN(const v1::SnapshotInfo present, KeepPresentState(target, "promote", report));
-    const Status undone = RollBack(published, present, options.tuning, target, report);
+    Status undone = RollBack(published, present, options.tuning, target, report);
     if (undone.ok()) return undone;
     if (!report.lacks_space && !copying::IsLackOfSpace(undone)) return undone;
     if (keeps_present || attempt == kAttemptsWhenFull) {
@@ -72,6 +72,11 @@ Result<bool> ReturnToPublished(const PromoteOptions& options, const TargetState&
   ASSIGN_OR_RETURN(const auto published, target.cairn()->FindSnapshot(state.published_copy));
   if (!published) return false;
   ASSIGN_OR_RETURN(const bool is_changed, IsChangedByOthers(state, target));
+  if (!state.is_clean()) {  // If this is interrupted, no pass may continue from what it had done.
+    TargetState undoing = state;
+    undoing.was_changed = true;
+    RETURN_IF_ERROR(target.SaveState(undoing));
+  }
   RETURN_IF_ERROR(UndoPass(*published, is_changed, options, target, console));
   if (!state.is_clean()) console.err << "cairn: a later pass was incomplete, and is undone\n";
   return true;

@@ -70,8 +70,9 @@ Status RefuseChanged(const TargetState& state, const TargetChanges& changes,
     report.Say(
         fmt::format("{} in the target: {}", ChangeKindName(each.kind()), QuotedPath(each.path())));
   }
-  const std::string what = count > 0 ? "has " + CountText(count, "change") + " since the last pass"
-                                     : "was changed during a pass, or restored from a snapshot";
+  const std::string what =
+      count > 0 ? "has " + CountText(count, "change") + " since the last pass"
+                : "was changed during a pass, partly promoted, or restored from a snapshot";
   return target.WithPath(
       Status::Error(ErrorCode::kNotEmpty,
                     "it {} (--rollback keeps that state as a snapshot, and continues)", what));
@@ -96,7 +97,9 @@ Result<bool> HasOnlyWritesOfPass(const v1::Difference& modified, const Versions&
   if (!source || copying::SizeOf(source->status) != modified.size()) return true;
   ASSIGN_OR_RETURN(const Node older, OpenFileBelow(roots.older_copy, modified.other_path()));
   ASSIGN_OR_RETURN(const Node newer, OpenFileBelow(roots.newer_copy, modified.path()));
-  ASSIGN_OR_RETURN(const copying::ByteRanges written, copying::FindChangedRanges(older, newer));
+  // A small file has no layers.
+  const copying::ByteRanges all = copying::ByteRanges().Complement(modified.size());
+  const copying::ByteRanges written = copying::FindChangedRanges(older, newer).value_or(all);
   for (const Node* file : {&*source, &newer}) ::posix_fadvise(file->get(), 0, 0, POSIX_FADV_RANDOM);
   const auto go_on = [](copying::Range, uint64_t) { return OkStatus(); };
   for (const auto& [begin, end] : written.ranges()) {

@@ -33,6 +33,7 @@ def fail_over(cluster: TeamCluster) -> None:
         cluster.stop(name, signal.SIGKILL)
     for target in targets:
         run(cairn, "mirror", "promote", target)
+    cluster.has_failed_over = True
     for mount in MOUNTS:
         run("umount", "--lazy", cluster.root / mount.name)
         run("mount", "--bind", cluster.second_site / mount.export[1:], cluster.root / mount.name)

@@ -41,6 +41,7 @@ class TeamCluster:
         self.root, self.logs, self.network = root, logs, network
         self.bin = root / "bin"
         self.second_site = root / "site2"  # The mirrors' targets lie here.
+        self.has_failed_over = False
         self.hosts: list[ServerHost] = []
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self._metaservers = [network.address(number + 1) for number in range(METASERVERS)]

@@ -479,6 +479,9 @@ def only_its_owner_uses_a_mirror():
         (home / "moved").chmod(0o700)
         mirror.run()
         assert_equal(home, mirror.target)
+        run("chown", "-R", "0", mirror.target / ".cairn-mirror")
+        cairn("mirror", "promote", mirror.target)
+        assert {path.stat().st_uid for path in mirror.target.rglob("*")} == {ADA}
 
 
 def add_rows(database, count):

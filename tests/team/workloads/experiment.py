@@ -35,4 +35,6 @@ class Experiment(Workload):
 
     def verify(self):
         for tree, manifest in self.trees.items():
+            if self.cluster.has_failed_over and tree.startswith(".snapshots"):
+                continue  # A mirror copies no other snapshots.
             expect(tree, self.shell(LOGIN_NODE).manifest(tree), manifest)
