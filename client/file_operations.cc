@@ -449,7 +449,9 @@ Status FileOperations::Flush(FileHandle& handle) {
                                           : delegation.CheckLoss(handle.inode, handle.session);
   }
   // Readers do not check close(2), so they must not use up an error that a writer has to see.
-  return Writes(handle.flags) ? LossOr(handle, committed) : committed;
+  // Nor must the exit of a child that has inherited the descriptor, so fsync still reports it.
+  if (Writes(handle.flags)) RETURN_IF_ERROR(handle.ShowError());
+  return committed;
 }
 
 Status FileOperations::Fsync(FileHandle& handle, SyncScope scope) {

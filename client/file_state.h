@@ -117,6 +117,8 @@ class FileHandle final : public OpenFile {
   bool MarkRead() { return !was_read_.exchange(true); }
   // Returns the error of a lost write, once (write/write_errors.h).
   Status TakeError() { return writer().TakeError(errors_seen_); }
+  // Returns it once too, but leaves it for TakeError().
+  Status ShowError() { return writer().ShowError(errors_seen_, errors_shown_); }
   // Returns whether it has had such an error, taken or not.
   bool HasLostWrites() { return writer().HasErrorSince(errors_at_open_); }
   // The last copy through this handle has cloned that file, unless this is 0.
@@ -128,6 +130,7 @@ class FileHandle final : public OpenFile {
   const Identity opener_;
   const WriteErrors::Cursor errors_at_open_;
   WriteErrors::Cursor errors_seen_;
+  WriteErrors::Cursor errors_shown_ = 0;
   ReadaheadPolicy readahead_;
   std::atomic<bool> was_read_{false};
   std::atomic<InodeId> cloned_from_{};

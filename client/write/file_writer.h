@@ -160,6 +160,8 @@ class FileWriter final : public ReadableFile {
   WriteErrors::Cursor ErrorCursorForNewHandle() const;
   // The writer's lock guards the cursor.
   Status TakeError(WriteErrors::Cursor& cursor);
+  // The same for an error that neither cursor has seen. It advances only `shown`.
+  Status ShowError(const WriteErrors::Cursor& taken, WriteErrors::Cursor& shown);
   bool HasErrorSince(WriteErrors::Cursor cursor) const;
   Status TakeUnreportedError();
   // Flushes, and also returns a loss that was unreported or happens meanwhile.

@@ -36,6 +36,14 @@ Status FileWriter::TakeError(WriteErrors::Cursor& cursor) {
   return error;
 }
 
+Status FileWriter::ShowError(const WriteErrors::Cursor& taken, WriteErrors::Cursor& shown) {
+  absl::MutexLock lock(&mu_);
+  shown = std::max(shown, taken);
+  Status error = errors_.Take(shown);
+  if (!error.ok()) losses().OnToldToProgram(id());
+  return error;
+}
+
 bool FileWriter::HasErrorSince(WriteErrors::Cursor cursor) const {
   absl::MutexLock lock(&mu_);
   return errors_.count() != cursor;

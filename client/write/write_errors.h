@@ -1,7 +1,7 @@
 // Remembers that buffered writes of one file were lost, and reports that as Linux does. Each handle
-// that was open gets the error once, from write, from fsync or, if it is writable, from close. If
-// none has got it, the next handle that is opened does. The lost bytes are not retried, so they do
-// not fail a later fsync.
+// that was open gets the error once from write or fsync, and before that once from close if it is
+// writable. If none has got it, the next handle that is opened does. The lost bytes are not
+// retried, so they do not fail a later fsync.
 #pragma once
 
 #include <cstdint>

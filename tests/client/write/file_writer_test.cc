@@ -173,6 +173,19 @@ TEST_F(WriteBehindTest, AFailedFlushIsToldOnceToEachHandle) {
   for (OpenFilePtr& file : {std::ref(first), std::ref(second), std::ref(third)}) Close(file);
 }
 
+// A child that exits closes its copy of the descriptor, and nobody sees the result.
+TEST_F(WriteBehindTest, ACloseDoesNotHideALossFromFsync) {
+  OpenFilePtr writer = Create("a");
+  OpenFilePtr inherited = Open(inode_).file;
+  FailWrites(ErrorCode::kNoSpace, 1);
+  ASSERT_TRUE(Write(writer, 0, "data").ok());
+  ExpectCode(mount_->Fsync(writer), ErrorCode::kNoSpace);
+  ExpectCode(mount_->Flush(inherited), ErrorCode::kNoSpace);
+  ExpectCode(mount_->Fsync(inherited), ErrorCode::kNoSpace);
+  EXPECT_TRUE(mount_->Fsync(inherited).ok());
+  for (OpenFilePtr* file : {&writer, &inherited}) Close(*file);
+}
+
 TEST_F(WriteBehindTest, ServersThatStayAwayEndInAnErrorWithinTheTimeout) {
   MountOptions options = cluster_.Options();
   options.timeout = kShortTimeout;
