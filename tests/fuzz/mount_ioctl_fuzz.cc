@@ -56,6 +56,7 @@ void CheckOrigin(const google::protobuf::Message& request, const Allowed& allowe
 
 bool OnlyReads(const google::protobuf::Message& request) {
   const std::string& name = request.GetDescriptor()->name();
+  if (name == "AdvanceMirrorRequest") return true;  // A mirror can run on a read-only mount.
   for (const char* prefix : {"Diff", "Get", "List", "Locate", "Read"}) {
     if (name.starts_with(prefix)) return true;
   }
