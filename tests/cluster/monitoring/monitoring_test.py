@@ -48,7 +48,7 @@ def metrics_count_what_happened_and_the_manual_lists_them():
         with cairn.Queue.create(place / "jobs") as queue:
             queue.put_all(["first", "second"])
         wait_until(lambda: total(metrics(leader), "cairn_queue_jobs") == 2, 30, "the jobs")
-        run(binaries() / "cairn", "mirror", "add", made.mount, "nightly")
+        run(binaries() / "cairn", "mirror", "add", place, "nightly")
         wait_until(lambda: "cairn_mirror_age_seconds" in str(metrics(leader)), 30, "the mirror")
         scraped = {name: metrics(origin) for name, origin in {**servers, "mount": mount}.items()}
         assert scraped["mount"]["cairn_mount_written_bytes_total"] == 8 * MEBIBYTE
