@@ -97,11 +97,11 @@ Status StoreXattr(const std::string& path, const std::string& name, const std::s
                     IsAcl(name) ? "acls" : "xattrs");
 }
 
-// A new file may have inherited an ACL, which is removed too.
-Status CopyXattrs(const Node& source, const Node& target, const Preserved& preserved) {
+// A new file may have inherited an ACL, which is removed too. Returns whether anything has changed.
+Result<bool> CopyXattrs(const Node& source, const Node& target, const Preserved& preserved) {
   ASSIGN_OR_RETURN(const Xattrs wanted, ReadXattrs(source, preserved));
   ASSIGN_OR_RETURN(const Xattrs present, ReadXattrs(target, preserved));
-  if (wanted == present) return OkStatus();
+  if (wanted == present) return false;
   if (!S_ISLNK(target.status.st_mode)) GrantOwner(target, S_IWUSR);
   const std::string path = target.ProcPath();
   for (const auto& [name, value] : present) {
@@ -117,7 +117,8 @@ Status CopyXattrs(const Node& source, const Node& target, const Preserved& prese
       if (Status stored = StoreXattr(path, name, value); status.ok()) status = std::move(stored);
     }
   }
-  return status;
+  RETURN_IF_ERROR(status);
+  return true;
 }
 
 // A program must not run with the rights of another owner than the source's.
@@ -186,12 +187,15 @@ Status CopyAttributes(const Node& source, const Node& target, const Preserved& p
     note(WithAdvice(Check(result, "cannot set the owner"), "owners"));
     if (result == 0) std::tie(now.st_uid, now.st_gid) = std::pair(wanted.st_uid, wanted.st_gid);
   }
-  const Status stored_xattrs = CopyXattrs(source, target, preserved);
-  note(stored_xattrs);
-  if (!S_ISLNK(wanted.st_mode))
-    note(Check(::chmod(path.c_str(), ModeFor(wanted, now)), "cannot set the mode"));
+  const Result<bool> changed_xattrs = CopyXattrs(source, target, preserved);
+  note(internal::StatusOf(changed_xattrs));
+  const mode_t mode = ModeFor(wanted, now);
+  const bool has_mode = changed_xattrs && !*changed_xattrs && (now.st_mode & ALLPERMS) == mode &&
+                        (mode & (S_ISUID | S_ISGID)) == 0;
+  if (!S_ISLNK(wanted.st_mode) && !has_mode)
+    note(Check(::chmod(path.c_str(), mode), "cannot set the mode"));
   const std::array<timespec, 2> times{wanted.st_atim, wanted.st_mtim};
-  note(Check(::utimensat(AT_FDCWD, path.c_str(), stored_xattrs.ok() ? times.data() : nullptr, 0),
+  note(Check(::utimensat(AT_FDCWD, path.c_str(), changed_xattrs ? times.data() : nullptr, 0),
              "cannot set the times"));
   return first_error;
 }

@@ -24,8 +24,7 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
   StateDirectory state;
   ASSIGN_OR_RETURN(state.directory_, OpenAt(root.get(), name, O_RDONLY | O_DIRECTORY));
   ASSIGN_OR_RETURN(state.lock_, OpenAt(state.directory_.get(), kLockName, O_RDWR | O_CREAT));
-  CopyOwner(root, state.directory_);
-  CopyOwner(state.directory_, state.lock_);
+  state.FollowOwner(root);
   struct flock whole{};
   whole.l_type = F_WRLCK;
   // FUSE releases this kind of lock before the process has exited, and other kinds only later.
@@ -38,6 +37,11 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
   return Fail(ErrorCode::kInUse,
               "another process is copying into this directory, or its host has failed and its lock "
               "has not yet expired");
+}
+
+void StateDirectory::FollowOwner(const Node& root) const {
+  CopyOwner(root, directory_);
+  CopyOwner(directory_, lock_);
 }
 
 Result<int64_t> StateDirectory::Now() const {

@@ -26,6 +26,8 @@ class StateDirectory {
   static Result<StateDirectory> Lock(const Node& root, const std::string& name);
 
   const Node& node() const { return directory_; }
+  // Gives it to the owner of `root`, who may then run the next copy.
+  void FollowOwner(const Node& root) const;
   void Unlock() { lock_ = Node(); }
   // Reads the clock of the target's file system, in nanoseconds.
   Result<int64_t> Now() const;

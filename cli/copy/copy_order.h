@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cli/copy/attributes.h"
+#include "cli/copy/source_directories.h"
 
 namespace cairn::copying {
 
@@ -36,7 +37,7 @@ struct KnownChanges {
 // What the user chooses for all kinds of copy.
 struct CopyTuning {
   Preserved preserved;
-  int jobs = 32;
+  int jobs = 64;
   uint64_t bytes_per_second = 0;  // Limits reading from the source, unless it is 0.
   bool allows_empty = false;      // An empty source may cause removals.
 };
@@ -52,6 +53,7 @@ struct CopyOrder {
   std::function<bool(const std::string& path, const Stat& source)> distrusts;
   // Hears of each problem. `source` is null if it could not be examined. It may be null.
   std::function<void(const Stat* source)> on_problem;
+  SourceDirectories* directories = nullptr;  // Only for a live source.
   KnownChanges changes;
 };
 

@@ -66,13 +66,20 @@ void ReportUnfinishedMirror(const Node& source, CopyReport& report) {
        "copy a snapshot of the source, or run 'cairn mirror promote' on it"});
 }
 
-Status CopyTree(const CopyOrder& order, const Node& source, const Node& target,
-                CopyReport& report) {
+Status CopyTree(CopyOrder order, const Node& source, const Node& target, CopyReport& report) {
   if (order.deletes) RETURN_IF_ERROR(CheckSourceIsNotEmpty(order.tuning, source, target));
+  StateDirectory state;
+  if (order.writes) {
+    GrantOwner(target, S_IRWXU);
+    ASSIGN_OR_RETURN(state, StateDirectory::Lock(target, kCopyStateName));
+  }
+  SourceDirectories directories(source, target, order.writes);
+  order.directories = &directories;
   if (!order.writes) return RunCopy(order, {source, target}, "comparing", report);
-  GrantOwner(target, S_IRWXU);
-  ASSIGN_OR_RETURN(StateDirectory state, StateDirectory::Lock(target, kCopyStateName));
-  return RunCopy(order, {source, target, &state, /*removes_state=*/true}, "copying", report);
+  RETURN_IF_ERROR(
+      RunCopy(order, {source, target, &state, /*removes_state=*/true}, "copying", report));
+  directories.Commit();
+  return OkStatus();
 }
 
 ExitCode Conclude(const CopyVerbOptions& options, const CopyReport& copied,

@@ -117,7 +117,7 @@ class OriginCursor {
 
 Status CopyRange(const Node& source, const Node& target, Range range, bool overwrites,
                  const OnRange& on_range) {
-  const bool is_sparse = source.status.st_blocks * 512 < source.status.st_size;
+  const bool is_sparse = IsSparse(source.status);
   while (!range.empty()) {
     ASSIGN_OR_RETURN(const Range data, is_sparse ? FindData(source, range) : range);
     if (const Range hole{range.begin, data.begin}; !hole.empty()) {

@@ -14,6 +14,8 @@ namespace {
 
 // Each worker reads this much in order, so that the source's readahead pays.
 constexpr uint64_t kPieceBytes = 64u << 20;
+// A Cairn mount reads up to 64 MiB ahead, from several servers. Each piece wastes that at its end.
+constexpr uint64_t kCairnPieceBytes = uint64_t{2} << 30;
 constexpr uint64_t kMaxPieces = 4096;  // Pieces of a huge, mostly sparse file are larger.
 constexpr uint64_t kMaxWorkersPerFile = 4;
 
@@ -27,6 +29,12 @@ Result<Node> OpenRegular(int directory, const std::string& name, int flags) {
   ASSIGN_OR_RETURN(Node file, OpenAt(directory, name, flags | O_NONBLOCK));
   if (S_ISREG(file.status.st_mode)) return file;
   return Fail(ErrorCode::kIoError, "it was replaced while it was being copied");
+}
+
+// The disk then works while the source is read, and the final sync has little left to wait for.
+void StartWriting(const Node& file, Range range) {
+  (void)::sync_file_range(file.get(), static_cast<off_t>(range.begin),
+                          static_cast<off_t>(range.size()), SYNC_FILE_RANGE_WRITE);
 }
 
 // It is finished when the last worker releases it.
@@ -47,7 +55,10 @@ class Transfer {
     pending_ = *ranges;
     const uint64_t bytes = pending_.CountBytes();
     walk_.report.visited_bytes += SizeOf(source_.status) - bytes;
-    return std::min(std::max(bytes / kPieceBytes, pending_.ranges().size() / 8) + 1,
+    const uint64_t share = SizeOf(source_.status) / kMaxPieces / kPieceBytes * kPieceBytes;
+    const bool reads_ahead = bytes > kPieceBytes && !is_patch_ && IsOnCairn(source_);
+    piece_bytes_ = std::max(reads_ahead ? kCairnPieceBytes : kPieceBytes, share);
+    return std::min(std::max(bytes / piece_bytes_, pending_.ranges().size() / 8) + 1,
                     kMaxWorkersPerFile);
   }
 
@@ -58,6 +69,7 @@ class Transfer {
       walk_.report.visited_bytes += range.size();
       walk_.report.copied_bytes += read_bytes;
       if (is_resumable()) walk_.checkpoints->NoteCopied(temporary_name_, version_, range);
+      if (is_large() && !is_patch_ && read_bytes > 0) StartWriting(target_, range);
       return walk_.Pace(read_bytes);
     };
     for (Range piece = NextPiece(OkStatus()); !piece.empty();)
@@ -72,8 +84,7 @@ class Transfer {
   Range NextPiece(const Status& previous) {
     const absl::MutexLock lock(&mu_);
     if (status_.ok()) status_ = previous;
-    const uint64_t share = SizeOf(source_.status) / kMaxPieces / kPieceBytes * kPieceBytes;
-    return status_.ok() ? pending_.TakeFirst(std::max(kPieceBytes, share)) : Range();
+    return status_.ok() ? pending_.TakeFirst(piece_bytes_) : Range();
   }
 
   // Opens both files, and returns what has to be copied.
@@ -90,7 +101,7 @@ class Transfer {
         return changed.value_or(all);
       }
     }
-    if (MayBeSpoiled()) {
+    if (MayOverwrite()) {
       is_patch_ = true;
       RETURN_IF_ERROR(OpenInPlace());
       return all;
@@ -99,16 +110,25 @@ class Transfer {
       return copied->Complement(SizeOf(source_.status));
     const bool needs_temporary = entry_.target || is_large();
     const std::string name = needs_temporary ? NewTemporaryName() : entry_.name;
-    ASSIGN_OR_RETURN(target_, OpenAt(target_directory(), name, O_WRONLY | O_CREAT | O_EXCL));
+    // Nobody else can enter a new directory yet, so the file may start with its final mode.
+    const mode_t mode = entry_.directory->is_new ? source_.status.st_mode & ACCESSPERMS : 0;
+    ASSIGN_OR_RETURN(target_, OpenAt(target_directory(), name, O_WRONLY | O_CREAT | O_EXCL,
+                                     mode | S_IRUSR | S_IWUSR));
     created_name_ = name;
     if (needs_temporary) temporary_name_ = name;
     return all;
   }
 
-  // A failed patch may have left a large file that is no version at all, and no space beside it.
-  bool MayBeSpoiled() const {
-    return !walk_.order.source_is_live && entry_.is_distrusted && is_large() && entry_.target &&
-           S_ISREG(entry_.target->st_mode) && entry_.target->st_nlink == 1;
+  // A failed patch leaves a large file that is no version at all, and perhaps no space beside it.
+  // Its last change was a write, whereas a whole copy got its times afterwards. A Cairn target has
+  // the whole copy in a snapshot.
+  bool MayOverwrite() const {
+    if (walk_.order.source_is_live || !entry_.is_distrusted || !is_large() || !entry_.target)
+      return false;
+    const Stat& old = *entry_.target;
+    return S_ISREG(old.st_mode) && old.st_nlink == 1 &&
+           (Nanoseconds(old.st_mtim) == Nanoseconds(old.st_ctim) ||
+            IsOnCairn(entry_.directory->target));
   }
 
   // More links than the source has would belong to somebody else, such as `cp -al`.
@@ -163,9 +183,7 @@ class Transfer {
 
   // Some file systems report a failed write only when a descriptor is closed.
   Status Flush() const {
-    Stat written{};
-    RETURN_IF_ERROR(Check(::fstat(target_.get(), &written), "cannot stat"));
-    if (written.st_size != source_.status.st_size) {
+    if (IsSparse(source_.status)) {  // It may end with a hole.
       RETURN_IF_ERROR(
           Check(::ftruncate(target_.get(), source_.status.st_size), "cannot set the size"));
     }
@@ -207,6 +225,7 @@ class Transfer {
   bool is_patch_ = false;
   absl::Mutex mu_;
   ByteRanges pending_ ABSL_GUARDED_BY(mu_);
+  uint64_t piece_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   Status status_ ABSL_GUARDED_BY(mu_);
 };
 

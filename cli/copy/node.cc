@@ -17,10 +17,10 @@ namespace {
 
 constexpr uint64_t kMaxStateFileBytes = 64u << 20;
 
-Result<Node> OpenNode(int directory, const std::string& name, int flags) {
+Result<Node> OpenNode(int directory, const std::string& name, int flags, mode_t new_mode = 0) {
   flags |= O_CLOEXEC | O_NOCTTY;
   const bool only_reads = (flags & (O_ACCMODE | O_PATH)) == O_RDONLY;
-  int opened = ::openat(directory, name.c_str(), flags | (only_reads ? O_NOATIME : 0), 0600);
+  int opened = ::openat(directory, name.c_str(), flags | (only_reads ? O_NOATIME : 0), new_mode);
   if (opened < 0 && errno == EPERM && only_reads) opened = ::openat(directory, name.c_str(), flags);
   RETURN_IF_ERROR(Check(opened, (flags & O_CREAT) != 0 ? "cannot create" : "cannot open"));
   Node node{Descriptor(opened)};
@@ -52,8 +52,8 @@ Result<Node> OpenRoot(const std::string& path) {
   return OpenNode(AT_FDCWD, path, O_RDONLY | O_DIRECTORY);
 }
 
-Result<Node> OpenAt(int directory, const std::string& name, int flags) {
-  return OpenNode(directory, name, flags | O_NOFOLLOW);
+Result<Node> OpenAt(int directory, const std::string& name, int flags, mode_t new_mode) {
+  return OpenNode(directory, name, flags | O_NOFOLLOW, new_mode);
 }
 
 Result<Node> Reopen(const Node& node, int flags) {
@@ -85,7 +85,8 @@ Result<std::string> ReadLink(int directory, const std::string& name) {
   return std::string(text.data(), static_cast<size_t>(length));
 }
 
-Result<std::vector<std::string>> ListNames(const Node& directory, size_t enough) {
+Result<std::vector<std::string>> ListNames(const Node& directory, size_t enough,
+                                           const std::function<bool(const std::string&)>& wanted) {
   ASSIGN_OR_RETURN(const Node reader, OpenAt(directory.get(), ".", O_RDONLY | O_DIRECTORY));
   std::vector<std::string> names;
   std::vector<char> buffer(enough == SIZE_MAX ? 64u << 10 : 4u << 10);
@@ -95,8 +96,9 @@ Result<std::vector<std::string>> ListNames(const Node& directory, size_t enough)
     if (filled == 0) break;
     for (ssize_t offset = 0; offset < filled;) {
       const auto* entry = reinterpret_cast<const dirent64*>(buffer.data() + offset);
-      const std::string_view name = entry->d_name;
-      if (name != "." && name != "..") names.emplace_back(name);
+      std::string name = entry->d_name;
+      if (name != "." && name != ".." && (!wanted || wanted(name)))
+        names.push_back(std::move(name));
       offset += entry->d_reclen;
     }
   }
@@ -113,8 +115,9 @@ void GrantOwner(const Node& node, mode_t permissions) {
 
 void CopyOwner(const Node& directory, const Node& file) {
   Stat owner{};
-  if (::fstat(directory.get(), &owner) != 0 || file.status.st_uid == owner.st_uid) return;
-  if (S_ISDIR(file.status.st_mode) || file.status.st_nlink == 1)
+  Stat now{};
+  if (::fstat(directory.get(), &owner) != 0 || ::fstat(file.get(), &now) != 0) return;
+  if (now.st_uid != owner.st_uid && (S_ISDIR(now.st_mode) || now.st_nlink == 1))
     (void)::fchown(file.get(), owner.st_uid, owner.st_gid);
 }
 

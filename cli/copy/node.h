@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,6 +27,9 @@ inline FileId IdOf(const Stat& status) {
 inline uint64_t SizeOf(const Stat& status) {
   return static_cast<uint64_t>(status.st_size);
 }
+inline bool IsSparse(const Stat& status) {
+  return status.st_blocks * 512 < status.st_size;
+}
 int64_t Nanoseconds(const timespec& time);
 
 // An open file of any type, and its attributes at the time of the open.
@@ -45,14 +49,16 @@ Status Check(int64_t result, std::string_view what);
 // Opens a directory that the user has named, and so follows symbolic links.
 Result<Node> OpenRoot(const std::string& path);
 // Reading does not change the access time, if the caller may ask for that.
-Result<Node> OpenAt(int directory, const std::string& name, int flags);
+Result<Node> OpenAt(int directory, const std::string& name, int flags, mode_t new_mode = 0600);
 Result<Node> Reopen(const Node& node, int flags);
 // Opens a relative path with O_PATH. The empty path is `root` itself.
 Result<Node> OpenBelow(int root, std::string_view path);
 Result<std::optional<Stat>> StatAt(int directory, const std::string& name);
 Result<std::string> ReadLink(int directory, const std::string& name);
-// The names are sorted. It may stop once it has `enough` of them.
-Result<std::vector<std::string>> ListNames(const Node& directory, size_t enough = SIZE_MAX);
+// Returns the names that are `wanted`, sorted. It may stop once it has `enough` of them.
+Result<std::vector<std::string>> ListNames(
+    const Node& directory, size_t enough = SIZE_MAX,
+    const std::function<bool(const std::string&)>& wanted = nullptr);
 
 // Gives the owner these permissions, unless the caller is root. A later error shows a failure.
 void GrantOwner(const Node& node, mode_t permissions);

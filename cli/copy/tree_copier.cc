@@ -28,18 +28,23 @@ bool IsUnusedLostAndFound(const Node& root, const std::string& name) {
 bool LooksUnmounted(const Directory& directory) {
   const Stat& source = directory.source.status;
   const Stat& target = directory.target.status;
-  return directory.names.empty() && !HasSameTime(source, target) &&
-         Nanoseconds(source.st_ctim) < Nanoseconds(target.st_ctim);
+  return directory.names.empty() && directory.origin != SourceDirectories::Origin::kSame &&
+         !HasSameTime(source, target) && Nanoseconds(source.st_ctim) < Nanoseconds(target.st_ctim);
 }
 
 // A rename changes neither the files in a directory nor its modification time. It moves its change
-// time past its copy's, and changes the parent.
+// time past its copy's, and changes the parent. This is the only sign without SourceDirectories.
 bool LooksRenamed(const Entry& entry) {
   const int64_t changed = Nanoseconds(entry.source.st_ctim);
   return S_ISDIR(entry.source.st_mode) && entry.target &&
          changed >= Nanoseconds(entry.target->st_ctim) &&
          changed != Nanoseconds(entry.source.st_mtim) &&
          Nanoseconds(entry.directory->source.status.st_ctim) >= changed - kRenameNanoseconds;
+}
+
+uint64_t NumberOf(const Directory& directory) {
+  const Directory& parent = directory.parent != nullptr ? *directory.parent : directory;
+  return SourceDirectories::NumberOf(directory.source.status, parent.source.status);
 }
 
 }  // namespace
@@ -79,6 +84,7 @@ Status TreeCopier::Enter(const Entry& entry) {
   directory->parent = entry.directory;
   directory->name = entry.name;
   directory->change = entry.change;
+  directory->is_replaced = walk_.order.source_is_live && LooksRenamed(entry);
   directory->is_distrusted = entry.is_distrusted;
   directory->is_complete = false;
   ASSIGN_OR_RETURN(directory->source,
@@ -127,7 +133,16 @@ Status TreeCopier::List(const DirectoryPtr& directory) {
   }
   if (directory->parent == nullptr) std::erase_if(directory->names, IsStateName);
   directory->is_complete = true;
+  SourceDirectories* const record = walk_.order.directories;
+  const std::string path = directory->PathOf("");
+  if (record != nullptr && !directory->is_new) {
+    directory->origin = record->Compare(path, NumberOf(*directory));
+    directory->is_replaced |= directory->origin == SourceDirectories::Origin::kOther;
+  }
   if (directory->visits_all && !directory->is_new) RETURN_IF_ERROR(HandleExtraNames(*directory));
+  directory->is_distrusted |= directory->is_replaced;
+  if (record != nullptr && directory->is_complete)
+    record->Note(path, NumberOf(*directory), directory->is_replaced);
   walk_.tasks.Push([this, directory] { VisitNext(directory); });
   return OkStatus();
 }
@@ -135,12 +150,16 @@ Status TreeCopier::List(const DirectoryPtr& directory) {
 Status TreeCopier::HandleExtraNames(Directory& directory) {
   const CopyOrder& order = walk_.order;
   directory.is_complete = false;
-  ASSIGN_OR_RETURN(std::vector<std::string> extra, ListNames(directory.target));
-  std::erase_if(extra, [&](const std::string& name) {
-    return std::ranges::binary_search(directory.names, name) ||
-           (directory.parent == nullptr &&
-            (IsStateName(name) || IsUnusedLostAndFound(directory.target, name)));
-  });
+  bool has_common_name = false;
+  const auto is_extra = [&](const std::string& name) {
+    const bool is_common = std::ranges::binary_search(directory.names, name);
+    has_common_name |= is_common;
+    return !is_common && (directory.parent != nullptr ||
+                          (!IsStateName(name) && !IsUnusedLostAndFound(directory.target, name)));
+  };
+  ASSIGN_OR_RETURN(const std::vector<std::string> extra,
+                   ListNames(directory.target, SIZE_MAX, is_extra));
+  if (!has_common_name) directory.is_replaced = false;  // No old file can pass for a new one.
   if (order.source_is_live && !order.tuning.allows_empty && !extra.empty() &&
       LooksUnmounted(directory)) {
     if (!order.deletes) return OkStatus();  // Its old time keeps this check working for later runs.
@@ -195,7 +214,6 @@ Status TreeCopier::Visit(Entry& entry) {
     ASSIGN_OR_RETURN(entry.target, StatAt(directory.target.get(), entry.name));
   }
   entry.is_distrusted = directory.is_distrusted || (is_staged && order.changes.distrusts_staged) ||
-                        (order.source_is_live && LooksRenamed(entry)) ||
                         (order.distrusts && order.distrusts(entry.path(), entry.source));
   if (S_ISDIR(entry.source.st_mode)) return Enter(entry);
   files_.Copy(entry);

@@ -11,7 +11,7 @@ Result<CopyTuning> TuningOptions::Parse() const {
 
 void AddTuningOptions(CLI::App& verb, TuningOptions& options) {
   constexpr int kMaxJobs = 512;
-  verb.add_option("-j,--jobs", options.jobs, "Number of parallel workers (default: 32)")
+  verb.add_option("-j,--jobs", options.jobs, "Number of parallel workers (default: 64)")
       ->check(CLI::Range(1, kMaxJobs));
   verb.add_option("--limit", options.limit, "Read at most this many bytes per second, such as 50M");
   verb.add_option("--without", options.without,

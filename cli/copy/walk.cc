@@ -33,6 +33,7 @@ void Walk::AddProblem(const std::string& path, const Stat* source, const Status&
     return;
   }
   report.AddProblem(path, cause);
+  if (order.directories != nullptr) order.directories->NoteProblem(path);
   if (order.on_problem) order.on_problem(source);
 }
 

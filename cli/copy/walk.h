@@ -25,6 +25,9 @@ struct Directory {
   const Change* change = nullptr;
   bool is_new = false;  // The target has no entries yet.
   bool is_distrusted = false;
+  // Whether the target was last copied from this directory.
+  SourceDirectories::Origin origin = SourceDirectories::Origin::kUnknown;
+  bool is_replaced = false;  // The target may hold the files of another directory.
   bool visits_all = true;
   bool is_complete = true;  // Otherwise it keeps its old attributes.
   std::vector<std::string> names;

@@ -63,6 +63,22 @@ ChangePlan PlanChanges(const std::vector<v1::Difference>& differences, uint64_t 
   return plan;
 }
 
+std::map<uint64_t, ModifiedFile> FindModifiedFiles(const std::vector<v1::Difference>& differences) {
+  std::map<uint64_t, ModifiedFile> files;
+  for (const v1::Difference& each : differences) {
+    if (each.kind() != v1::CHANGE_MODIFIED) continue;
+    files[each.inode()].older_path = each.other_path();
+    ++files[each.inode()].older_names;
+  }
+  for (const v1::Difference& each : differences) {
+    const auto found = files.find(each.inode());
+    if (found == files.end()) continue;
+    if (each.kind() == v1::CHANGE_CREATED) --found->second.older_names;
+    if (each.kind() == v1::CHANGE_REMOVED) ++found->second.older_names;
+  }
+  return files;
+}
+
 copying::Change TouchedPaths(const std::vector<v1::Difference>& differences) {
   copying::Change root;
   for (const v1::Difference& each : differences) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,13 @@ struct ChangePlan {
 
 // `pass` keeps the staged names apart from those of an earlier plan.
 ChangePlan PlanChanges(const std::vector<v1::Difference>& differences, uint64_t pass);
+
+struct ModifiedFile {
+  std::string older_path;
+  int64_t older_names = 0;  // Without those outside the directory.
+};
+// Returns the files whose contents have changed, by inode.
+std::map<uint64_t, ModifiedFile> FindModifiedFiles(const std::vector<v1::Difference>& differences);
 
 // Returns the paths on either side of the differences, without those of the state.
 copying::Change TouchedPaths(const std::vector<v1::Difference>& differences);

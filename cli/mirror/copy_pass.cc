@@ -116,6 +116,7 @@ class Pass {
       return target_.WithPath(RunCopy(
           MakeOrder(), {newer, target_.root(), &target_.state_directory()}, "copying", report_));
     }
+    if (!state_.is_detached) DistrustSharedFiles(diff);
     const ChangePlan plan = PlanChanges(std::exchange(diff.differences, {}), snapshot.id());
     if (!state_.is_detached) {
       RETURN_IF_ERROR(Detach(plan, options_.tuning.jobs, target_, report_));
@@ -129,6 +130,18 @@ class Pass {
     // This is the only sign that somebody has emptied a target that is not on Cairn.
     visits_all_ |= !copying::HasSameTime(older.status, target_.root().status);
     return Attach(plan, MakeOrder(), older, newer, target_, report_);
+  }
+
+  // A history made with `cp -al` shares the target's files, so they must not change in place.
+  void DistrustSharedFiles(const Diff& diff) {
+    if (target_.cairn() != nullptr) return;
+    for (const auto& [inode, file] : FindModifiedFiles(diff.differences)) {
+      const Result<Node> copy = copying::OpenBelow(target_.root().get(), file.older_path);
+      if (copy && copy->status.st_nlink > 1 &&
+          std::cmp_greater(copy->status.st_nlink, file.older_names)) {
+        state_.distrusted.insert(inode);
+      }
+    }
   }
 
   copying::CopyOrder MakeOrder() {
@@ -232,8 +245,9 @@ Result<ExitCode> RunPass(const Mirror& mirror, const PassOptions& options, const
                    OpenOrCreateTarget(mirror, options.target, options.rolls_back));
   copying::CopyReport report(console, options.json);
   ASSIGN_OR_RETURN(TargetState state, Admit(mirror, target, options.rolls_back, report));
-  ASSIGN_OR_RETURN(const bool visits_all, CheckTargetIsUnchanged(state, target, options.rolls_back,
-                                                                 options.tuning, report));
+  ASSIGN_OR_RETURN(const bool visits_all,
+                   CheckTargetIsUnchanged(mirror.source, state, target, options.rolls_back,
+                                          options.tuning, report));
   RETURN_IF_ERROR(NoteWhatIsGivenUp(options.tuning.preserved, target, state));
   ASSIGN_OR_RETURN(const auto unfinished, mirror.source.FindSnapshot(state.pass));
   if (unfinished) {

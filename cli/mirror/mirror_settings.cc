@@ -62,9 +62,15 @@ Json JsonOfMirror(const SettingsOptions& options, const v1::MirrorStatus& mirror
   return object;
 }
 
+uint64_t DefaultLag(const v1::MirrorSettings& settings) {
+  return std::max(kDefaultLagIntervals * settings.every_seconds(), kMinDefaultLagSeconds);
+}
+
 // Options that are left out keep their values.
 Result<v1::MirrorSettings> ParseSettings(const SettingsOptions& options,
                                          v1::MirrorSettings settings) {
+  const bool has_default_lag =
+      settings.max_lag_seconds() == 0 || settings.max_lag_seconds() == DefaultLag(settings);
   if (settings.every_seconds() == 0) settings.set_every_seconds(kDefaultEverySeconds);
   if (options.every) {
     ASSIGN_OR_RETURN(const uint64_t seconds, ParseSnapshotInterval(*options.every));
@@ -73,10 +79,9 @@ Result<v1::MirrorSettings> ParseSettings(const SettingsOptions& options,
   if (options.max_lag) {
     ASSIGN_OR_RETURN(const uint64_t seconds, ParseSnapshotInterval(*options.max_lag));
     settings.set_max_lag_seconds(seconds);
-  } else if (settings.max_lag_seconds() == 0 ||
+  } else if (has_default_lag ||
              (options.every && settings.max_lag_seconds() <= settings.every_seconds())) {
-    settings.set_max_lag_seconds(
-        std::max(kDefaultLagIntervals * settings.every_seconds(), kMinDefaultLagSeconds));
+    settings.set_max_lag_seconds(DefaultLag(settings));
   }
   if (options.export_name) settings.set_export_name(Printable(*options.export_name));
   return settings;

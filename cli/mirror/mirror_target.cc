@@ -52,18 +52,17 @@ Status MirrorTarget::Lock() {
   if (!locked) return WithPath(locked.error());
   state_directory_ = *std::move(locked);
   if (!cairn_) return OkStatus();
-  const Result<Node> marker =
+  Result<Node> marker =
       copying::OpenAt(state_directory_.node().get(), kMarkerName, O_RDONLY | O_CREAT);
   if (!marker) return WithPath(marker.error());
-  copying::CopyOwner(state_directory_.node(), *marker);
-  marker_ = FromShownInode(marker->status.st_ino);
+  marker_ = *std::move(marker);
   return OkStatus();
 }
 
 Result<std::optional<TargetState>> MirrorTarget::LoadState() const {
   Result<std::optional<TargetState>> state = LoadTargetState(root_);
   if (!state) return Fail(WithPath(state.error()));
-  if (*state && (*state)->marker != marker_) {
+  if (*state && (*state)->marker != FromShownInode(marker_.status.st_ino)) {
     (*state)->was_changed = true;
     (*state)->published = (*state)->published_copy = 0;
   }
@@ -80,7 +79,10 @@ Result<int64_t> MirrorTarget::LastActivitySeconds() const {
 }
 
 Status MirrorTarget::SaveState(TargetState state) const {
-  state.marker = marker_;
+  state.marker = FromShownInode(marker_.status.st_ino);
+  // The first pass gives the root its owner.
+  state_directory_.FollowOwner(root_);
+  if (cairn_) copying::CopyOwner(state_directory_.node(), marker_);
   return PrefixWithPath(
       fmt::format("{}/{}", path_, copying::kMirrorStateName),
       copying::SaveFileAt(state_directory_.node(), kStateFileName, FormatTargetState(state)));

@@ -46,7 +46,7 @@ class MirrorTarget {
   Node root_;
   std::optional<CairnDirectory> cairn_;
   copying::StateDirectory state_directory_;
-  uint64_t marker_ = 0;
+  Node marker_;  // Open only on Cairn.
 };
 
 // Returns nothing if the directory was never the target of a mirror.

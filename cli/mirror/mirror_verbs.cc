@@ -176,7 +176,8 @@ void AddVerifyVerb(CLI::App& group, Action& chosen, const OptionsPtr& options) {
 void AddPromoteVerb(CLI::App& group, Action& chosen, const OptionsPtr& options) {
   CLI::App& verb = *group.add_subcommand("promote", "Fail over to a target, without its source");
   verb.add_option("target", options->target, "The mirror's target directory")->required();
-  verb.add_flag("--force", options->force, "Accept a target that has no complete snapshot");
+  verb.add_flag("--force", options->force,
+                "Accept an incomplete target, and free space by removing snapshots");
   verb.add_flag("--json", options->json, "Print JSON");
   verb.callback([&chosen, options] {
     chosen = [options](const Console& console) { return RunMirrorPromote(*options, console); };

@@ -7,7 +7,6 @@
 #include "cli/files/change_text.h"
 #include "cli/mirror/apply_changes.h"
 #include "cli/mirror/passes.h"
-#include "cli/mirror/target_changes.h"
 #include "cli/output/quantities.h"
 #include "common/units.h"
 
@@ -34,7 +33,17 @@ Result<TargetState> LockToPromote(MirrorTarget& target) {
   return *state;
 }
 
+// The target is the old site, and still lacks the work that was done after the failover.
+bool IsOnWayBack(const TargetState& state) {
+  return state.published_time == 0 && state.published_copy != 0;
+}
+
 Status RefuseInconsistent(const TargetState& state, const MirrorTarget& target) {
+  if (IsOnWayBack(state)) {
+    return target.WithPath({ErrorCode::kNotEmpty,
+                            "no pass to it has completed (--force returns it to the last snapshot "
+                            "that both sites had before the failover)"});
+  }
   const char* cause = "its last pass is incomplete, and cannot be undone";
   if (target.cairn() != nullptr) cause = "the snapshot of its last complete pass was removed";
   if (state.was_changed) cause = "it was restored or changed, and its age is unknown";
@@ -43,42 +52,54 @@ Status RefuseInconsistent(const TargetState& state, const MirrorTarget& target) 
       Status::Error(ErrorCode::kNotEmpty, "{} (--force promotes its files as they are)", cause));
 }
 
-// If the unfinished pass has filled the cluster, the snapshot of its files must go too. Each
-// attempt removes more of them, and their space is freed in the background.
-Status UndoPass(const v1::SnapshotInfo& published, bool keeps_present,
-                const PromoteOptions& options, MirrorTarget& target, const Console& console) {
+Status RemoveKeptSnapshots(const v1::SnapshotInfo& published, const CairnDirectory& directory) {
+  ASSIGN_OR_RETURN(const auto snapshots, directory.ListSnapshots());
+  for (const v1::SnapshotInfo& each : snapshots) {
+    if (each.name().starts_with("before-promote-") &&
+        each.time().seconds() >= published.time().seconds()) {
+      RETURN_IF_ERROR(directory.RemoveSnapshot(each.name()));
+    }
+  }
+  return OkStatus();
+}
+
+// If the unfinished pass has filled the cluster, the snapshots of its files must go too. Each
+// attempt removes more of those files, and their space is freed in the background.
+Status UndoPass(const v1::SnapshotInfo& published, const PromoteOptions& options,
+                MirrorTarget& target, const Console& console) {
   for (int attempt = 1;; ++attempt) {
     copying::CopyReport report(console, options.json);
     ASSIGN_OR_RETURN(const v1::SnapshotInfo present, KeepPresentState(target, "promote", report));
     Status undone = RollBack(published, present, options.tuning, target, report);
     if (undone.ok()) return undone;
     if (!report.lacks_space && !copying::IsLackOfSpace(undone)) return undone;
-    if (keeps_present || attempt == kAttemptsWhenFull) {
-      return Status::Error(
-          undone.code(), "{}: free some space, for example that of the snapshot {}, and try again",
-          undone.message(), present.name());
+    if (!options.force || attempt == kAttemptsWhenFull) {
+      return Status::Error(undone.code(), "{}: free some space, and try again{}", undone.message(),
+                           options.force ? ""
+                                         : " (--force removes the before-promote-* snapshots, with "
+                                           "all that was written since the last complete pass)");
     }
-    report.Say("removing that snapshot to free its space, and trying again");
-    RETURN_IF_ERROR(target.cairn()->RemoveSnapshot(present.name()));
+    report.Say("removing the before-promote-* snapshots to free their space, and trying again");
+    RETURN_IF_ERROR(RemoveKeptSnapshots(published, *target.cairn()));
     std::this_thread::sleep_for(kTimeToFreeSpace);
   }
 }
 
 // Returns whether the target equals the published snapshot afterwards.
-Result<bool> ReturnToPublished(const PromoteOptions& options, const TargetState& state,
+Result<bool> ReturnToPublished(const PromoteOptions& options, TargetState& state,
                                MirrorTarget& target, const Console& console) {
-  if (state.published_time == 0) return false;
   if (target.cairn() == nullptr) return state.is_clean();
+  if (IsOnWayBack(state) && !options.force) return false;
   ASSIGN_OR_RETURN(const auto published, target.cairn()->FindSnapshot(state.published_copy));
   if (!published) return false;
-  ASSIGN_OR_RETURN(const bool is_changed, IsChangedByOthers(state, target));
   if (!state.is_clean()) {  // If this is interrupted, no pass may continue from what it had done.
     TargetState undoing = state;
     undoing.was_changed = true;
     RETURN_IF_ERROR(target.SaveState(undoing));
   }
-  RETURN_IF_ERROR(UndoPass(*published, is_changed, options, target, console));
+  RETURN_IF_ERROR(UndoPass(*published, options, target, console));
   if (!state.is_clean()) console.err << "cairn: a later pass was incomplete, and is undone\n";
+  if (IsOnWayBack(state)) state.published_time = published->time().seconds();
   return true;
 }
 

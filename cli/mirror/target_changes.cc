@@ -1,7 +1,5 @@
 #include "cli/mirror/target_changes.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -9,10 +7,10 @@
 #include <vector>
 
 #include "cli/copy/copy_run.h"
-#include "cli/copy/file_data.h"
 #include "cli/copy/work_stack.h"
 #include "cli/files/change_text.h"
 #include "cli/mirror/apply_changes.h"
+#include "cli/mirror/foreign_files.h"
 
 namespace cairn::mirroring {
 namespace {
@@ -28,19 +26,31 @@ struct TargetChanges {
   bool is_complete = false;  // Otherwise there may be more.
   bool has_touched_directory = false;
   std::vector<v1::Difference> differences;
+  std::vector<v1::Difference> recent;  // An incomplete pass may have made these.
 };
 
-// An incomplete pass has made changes too, so only later ones count.
-Status DropChangesOfPass(const TargetState& state, const MirrorTarget& target,
-                         std::vector<v1::Difference>& differences) {
+Status SetAsideRecentChanges(const TargetState& state, const MirrorTarget& target,
+                             TargetChanges& changes) {
   ASSIGN_OR_RETURN(int64_t end, target.LastActivitySeconds());
   end += state.pass == 0 ? kSecondsAfterEnd : kSecondsAfterInterruption;
-  std::erase_if(differences, [&](const v1::Difference& each) {
-    if (each.kind() == v1::CHANGE_REMOVED) return true;  // The next pass copies it again.
+  for (v1::Difference& each : std::exchange(changes.differences, {})) {
+    if (each.kind() == v1::CHANGE_REMOVED) continue;  // The next pass copies it again.
     const Result<Node> file = copying::OpenBelow(target.root().get(), each.path());
-    return file && file->status.st_ctim.tv_sec <= end;
-  });
+    const bool is_recent = file && file->status.st_ctim.tv_sec <= end;
+    (is_recent ? changes.recent : changes.differences).push_back(std::move(each));
+  }
   return OkStatus();
+}
+
+// A file that was made and removed again leaves only a new time on its directory.
+bool HasOnlyNewTime(const v1::Difference& directory, const Node& published, const Node& root) {
+  const Result<Node> before = copying::OpenBelow(published.get(), directory.other_path());
+  const Result<Node> now = copying::OpenBelow(root.get(), directory.path());
+  if (!before || !now) return true;
+  copying::Stat same_time = now->status;
+  same_time.st_mtim = before->status.st_mtim;
+  return copying::HasSameStatus(before->status, same_time, {}) &&
+         copying::HasSameXattrs(*before, *now, {}).value_or(true);
 }
 
 Result<TargetChanges> FindTargetChanges(const TargetState& state, const MirrorTarget& target) {
@@ -49,16 +59,18 @@ Result<TargetChanges> FindTargetChanges(const TargetState& state, const MirrorTa
   if (!changes.published) return changes;
   ASSIGN_OR_RETURN(Diff diff, target.cairn()->FetchDiff(*changes.published, nullptr));
   changes.is_complete = diff.is_complete;
+  ASSIGN_OR_RETURN(const Node published, target.cairn()->OpenSnapshot(*changes.published));
   for (v1::Difference& each : diff.differences) {
     if (each.path() == "." || IsStatePath(each.path())) continue;
-    if (each.kind() == v1::CHANGE_CHANGED && S_ISDIR(each.mode())) {
+    if (each.kind() == v1::CHANGE_CHANGED && S_ISDIR(each.mode()) &&
+        (!state.is_clean() || HasOnlyNewTime(each, published, target.root()))) {
       changes.has_touched_directory = true;
     } else {
       changes.differences.push_back(std::move(each));
     }
   }
   if (!state.is_clean() && !state.was_changed)
-    RETURN_IF_ERROR(DropChangesOfPass(state, target, changes.differences));
+    RETURN_IF_ERROR(SetAsideRecentChanges(state, target, changes));
   return changes;
 }
 
@@ -78,17 +90,25 @@ Status RefuseChanged(const TargetState& state, const TargetChanges& changes,
                     "it {} (--rollback keeps that state as a snapshot, and continues)", what));
 }
 
+// The pass goes on, because these may also be its own files, damaged by a crash.
+Status KeepForeignFiles(const CairnDirectory& source, const TargetState& state,
+                        const TargetChanges& changes, const MirrorTarget& target, int jobs,
+                        copying::CopyReport& report) {
+  if (state.is_clean() || (state.pass == 0 && state.base == 0)) return OkStatus();
+  std::optional<RecentChanges> recent;
+  if (changes.is_complete) recent.emplace(RecentChanges{*changes.published, changes.recent});
+  ASSIGN_OR_RETURN(const std::vector<std::string> paths,
+                   FindForeignFiles(source, state, target, recent, jobs));
+  for (size_t i = 0; i < std::min(paths.size(), kMaxListedChanges); ++i)
+    report.Say("somebody else may have written " + QuotedPath(paths[i]) + " in the target");
+  return paths.empty() ? OkStatus() : internal::StatusOf(KeepPresentState(target, "pass", report));
+}
+
 struct Versions {
   const Node& source;
   const Node& older_copy;
   const Node& newer_copy;
 };
-
-Result<Node> OpenFileBelow(const Node& root, const std::string& path) {
-  ASSIGN_OR_RETURN(const Node file, copying::OpenBelow(root.get(), path));
-  if (!S_ISREG(file.status.st_mode)) return Fail(ErrorCode::kNotFound, "it is no regular file");
-  return copying::Reopen(file, O_RDONLY);
-}
 
 // A patch ends by setting the time, which hides another program's write to the same file.
 Result<bool> HasOnlyWritesOfPass(const v1::Difference& modified, const Versions& roots) {
@@ -97,17 +117,7 @@ Result<bool> HasOnlyWritesOfPass(const v1::Difference& modified, const Versions&
   if (!source || copying::SizeOf(source->status) != modified.size()) return true;
   ASSIGN_OR_RETURN(const Node older, OpenFileBelow(roots.older_copy, modified.other_path()));
   ASSIGN_OR_RETURN(const Node newer, OpenFileBelow(roots.newer_copy, modified.path()));
-  // A small file has no layers.
-  const copying::ByteRanges all = copying::ByteRanges().Complement(modified.size());
-  const copying::ByteRanges written = copying::FindChangedRanges(older, newer).value_or(all);
-  for (const Node* file : {&*source, &newer}) ::posix_fadvise(file->get(), 0, 0, POSIX_FADV_RANDOM);
-  const auto go_on = [](copying::Range, uint64_t) { return OkStatus(); };
-  for (const auto& [begin, end] : written.ranges()) {
-    ASSIGN_OR_RETURN(const bool is_same,
-                     copying::HasSameRange(*source, newer, {begin, end}, go_on));
-    if (!is_same) return false;
-  }
-  return true;
+  return HasOnlyWritesFrom(*source, &older, newer);
 }
 
 void CompareWrittenBlocks(const Diff& diff, const Versions& roots, int jobs,
@@ -126,14 +136,18 @@ void CompareWrittenBlocks(const Diff& diff, const Versions& roots, int jobs,
 
 }  // namespace
 
-Result<bool> CheckTargetIsUnchanged(TargetState& state, MirrorTarget& target, bool rolls_back,
+Result<bool> CheckTargetIsUnchanged(const CairnDirectory& source, TargetState& state,
+                                    MirrorTarget& target, bool rolls_back,
                                     const copying::CopyTuning& tuning,
                                     copying::CopyReport& report) {
   if (target.cairn() == nullptr) return false;
   ASSIGN_OR_RETURN(const TargetChanges changes, FindTargetChanges(state, target));
   const bool is_changed = state.was_changed || !changes.differences.empty();
   const bool is_unknown = state.is_clean() && !changes.is_complete;
-  if (!is_changed && !is_unknown) return changes.has_touched_directory;
+  if (!is_changed && !is_unknown) {
+    RETURN_IF_ERROR(KeepForeignFiles(source, state, changes, target, tuning.jobs, report));
+    return changes.has_touched_directory;
+  }
   if (is_changed && !rolls_back) return Fail(RefuseChanged(state, changes, target, report));
   ASSIGN_OR_RETURN(const v1::SnapshotInfo present, KeepPresentState(target, "rollback", report));
   if (state.is_clean() && !is_unknown) {

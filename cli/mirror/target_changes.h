@@ -11,8 +11,10 @@
 namespace cairn::mirroring {
 
 // Checks that nobody has changed the target since its last pass. If the pass `rolls_back`, changes
-// are kept in a snapshot instead. Returns whether the pass has to visit every directory.
-Result<bool> CheckTargetIsUnchanged(TargetState& state, MirrorTarget& target, bool rolls_back,
+// are kept in a snapshot instead, and so are those from the time of an incomplete pass. Returns
+// whether the pass has to visit every directory.
+Result<bool> CheckTargetIsUnchanged(const CairnDirectory& source, TargetState& state,
+                                    MirrorTarget& target, bool rolls_back,
                                     const copying::CopyTuning& tuning, copying::CopyReport& report);
 
 Result<bool> IsChangedByOthers(const TargetState& state, const MirrorTarget& target);

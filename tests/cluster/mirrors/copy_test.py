@@ -86,10 +86,6 @@ def repeated_copies_follow_random_changes():
     with local_trees() as (source, target):
         for _ in range(scaled(25, 500)):
             change_randomly(source, chance, 15)
-            # A file in a renamed directory has no newer change time, so its own time must differ.
-            for path in source.rglob("*"):
-                if path.lstat().st_mtime == 7:
-                    os.utime(path, follow_symlinks=False, ns=(0, chance.randrange(1 << 60)))
             cairn("copy", source, target, "--delete", "--allow-empty")
             assert_equal(source, target)
 
@@ -117,6 +113,39 @@ def a_renamed_directory_hides_no_change():
         cairn("copy", source, target, "--delete")
         assert_equal(source, target)
         assert result_of("copy", source, target)["compared_bytes"] == 0
+
+
+def a_swapped_directory_is_compared_even_if_it_changes_afterwards():
+    with local_trees() as (source, target):
+        for name in ("current", "next"):
+            (source / name / "lib").mkdir(parents=True)
+            (source / name / "lib/version").write_text(name[:4])
+            os.utime(source / name / "lib/version", (1, 1))
+        cairn("copy", source, target)
+        (source / "current").rename(source / "old")
+        (source / "next").rename(source / "current")
+        (source / "current/a log").write_bytes(os.urandom(MIB))
+        assert "different current/lib/version" in cairn("copy", "-n", source, target).stdout
+        with copying(source, target, "--limit", "1k", "-j1"):
+            wait_until((target / "current/a log").exists, 60, "half a copy")
+        cairn("copy", source, target, "--delete")
+        assert_equal(source, target)
+        (source / "current/pid").touch()
+        (source / "other").touch()
+        assert result_of("copy", source, target)["compared_bytes"] == 0
+
+        for name in ("old", "current"):  # Now the source itself is another directory.
+            cairn("copy", source / name, target, "--delete")
+            assert_equal(source / name, target)
+
+
+def a_directory_that_was_always_empty_is_emptied_in_the_target():
+    with local_trees() as (source, target):
+        (source / "logs").mkdir()
+        cairn("copy", source, target)
+        (target / "logs/run.log").write_text("text")
+        cairn("copy", source, target, "--delete")
+        assert_equal(source, target)
 
 
 def a_killed_copy_continues_inside_a_large_file():
@@ -267,6 +296,8 @@ def a_million_files_need_little_memory():
 if __name__ == "__main__":
     main(everything_arrives_and_a_second_run_copies_only_changes,
          repeated_copies_follow_random_changes, the_removal_of_a_link_hides_no_change,
+         a_swapped_directory_is_compared_even_if_it_changes_afterwards,
+         a_directory_that_was_always_empty_is_emptied_in_the_target,
          a_renamed_directory_hides_no_change, a_killed_copy_continues_inside_a_large_file,
          files_that_an_interrupted_copy_has_not_synced_are_compared,
          nothing_is_deleted_for_an_empty_unmounted_or_unreadable_source,

@@ -101,6 +101,7 @@ def random_changes_arrive(interrupt=None, passes=scaled(25, 1000, "CAIRN_PASSES"
                 interrupt(mirror, sites, chance)
             name = mirror.run("--allow-empty")["snapshot"]
             assert_equal(source / ".snapshots" / name, mirror.target)
+        return [name for name in snapshots_of(mirrors[0].target) if not name.startswith("mirror-")]
 
 
 def kill_copier(mirror, sites, chance, victims=()):
@@ -123,7 +124,7 @@ def kill_copier(mirror, sites, chance, victims=()):
 
 
 def random_changes_arrive_although_the_copier_is_killed():
-    random_changes_arrive(kill_copier)
+    assert random_changes_arrive(kill_copier) == [], "its own files passed for others' work"
 
 
 def random_changes_arrive_although_mounts_and_leaders_are_killed():
@@ -315,6 +316,8 @@ def the_old_site_is_not_promoted_before_the_new_work_has_arrived():
         (there.target / "work").write_text("work")
         Mirror(there.target, there.source).refuses(7, "it has snapshots", "--rollback")
         fails(6, "no pass to it has completed", "mirror", "promote", there.source)
+        assert "Its data is from" in cairn("mirror", "promote", there.source, "--force").stdout
+        assert os.listdir(there.source / "results") == [] and not (there.source / "work").exists()
 
 
 def no_file_of_a_plain_target_is_silently_missing():
@@ -367,7 +370,8 @@ def a_full_cluster_blocks_neither_later_passes_nor_the_failover():
         arrived = describe(mirror.source)
         (mirror.source / "kept").unlink()
         overfill()
-        cairn("mirror", "promote", mirror.target, timeout=300)
+        fails(1, "--force removes", "mirror", "promote", mirror.target, timeout=300)
+        cairn("mirror", "promote", mirror.target, "--force", timeout=300)
         assert_described(arrived, mirror.target)
 
 

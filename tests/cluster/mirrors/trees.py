@@ -7,12 +7,15 @@ import os
 import pathlib
 import stat
 import struct
+import tempfile
 
 from harness import binaries, run
 
 KIB, MIB = 1 << 10, 1 << 20
 ADA, BEN = 2001, 2002
 STATE = (".cairn-mirror", ".cairn-copy")
+CACHE = tempfile.TemporaryDirectory()
+os.environ["XDG_CACHE_HOME"] = CACHE.name
 
 
 def cairn(*words, user=None, **options):

@@ -1,0 +1,49 @@
+// Remembers between runs which directory of the source each directory of a target was copied from.
+// Times cannot tell that, because a rename changes no file below the directory. The record is a
+// cache of the user (docs/formats/copy_state.md): without it, all answers are kUnknown.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "cli/copy/node.h"
+
+namespace cairn::copying {
+
+// Maps the hash of a path to the number of its source directory. It ignores a torn last record.
+using DirectoryRecords = absl::flat_hash_map<uint64_t, uint64_t>;
+DirectoryRecords ParseDirectoryRecords(std::string_view bytes);
+
+// Paths are relative to the roots. Thread-safe.
+class SourceDirectories {
+ public:
+  enum class Origin { kUnknown, kSame, kOther };
+
+  // Unless it `writes`, the record is only read.
+  SourceDirectories(const Node& source_root, const Node& target_root, bool writes);
+
+  // Returns a number that the directory has on every mount, and in every snapshot.
+  static uint64_t NumberOf(const Stat& directory, const Stat& parent);
+
+  Origin Compare(const std::string& path, uint64_t number) const;
+  // Call it before copying into the directory. If that `replaces` another directory's files, its
+  // origin is kOther until Commit(), and after that too if anything in it has had a problem.
+  void Note(const std::string& path, uint64_t number, bool replaces);
+  void NoteProblem(std::string path);
+  // REQUIRES: the walk is finished and synced.
+  void Commit();
+
+ private:
+  void Append(const std::string& path, uint64_t number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  mutable absl::Mutex mu_;
+  Node file_ ABSL_GUARDED_BY(mu_);  // Open if records are appended.
+  DirectoryRecords records_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, uint64_t> replacing_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::copying

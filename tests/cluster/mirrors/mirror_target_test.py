@@ -1,0 +1,155 @@
+"""A mirror loses nothing that others keep in its target (docs/operations/mirrors.md)."""
+
+import os
+
+from harness import cluster, main, run, wait_until
+from mirrors.copy_test import SMALL, mounted
+from mirrors.mirror_test import Mirror, kept_before, snapshots_of
+from mirrors.trees import (ADA, MIB, assert_described, assert_equal, cairn, describe, fails,
+                           overwrite, overwrite_unnoticed, result_of)
+
+
+def interrupt_a_pass(mirror):
+    (mirror.source / "slow").write_bytes(os.urandom(3 * MIB))
+    with mirror.running("--limit", "1k", "-j1"):
+        wait_until((mirror.target / "slow").exists, 60, "half a pass")
+
+
+def other_snapshots_of(target):
+    return [name for name in snapshots_of(target) if not name.startswith("mirror-")]
+
+
+def work_right_after_a_killed_pass_is_kept():
+    with cluster(**SMALL) as c:
+        for is_first_pass in (True, False):
+            for path in (None, "new", "below/edited", "slow"):
+                name = f"{is_first_pass}-{os.path.basename(str(path))}"
+                mirror = Mirror(c.mount / name, c.mount / f"{name}-copy")
+                (mirror.source / "below").mkdir()
+                (mirror.source / "below/edited").write_text("source")
+                if not is_first_pass:
+                    mirror.run()
+                interrupt_a_pass(mirror)
+                if path:
+                    (mirror.target / path).write_text("work")
+                output = cairn("mirror", "run", *mirror.words).stderr
+                assert_equal(mirror.source, mirror.target)
+                if path:
+                    assert f"somebody else may have written {path} " in output, output
+                    assert (kept_before("pass", mirror.target) / path).read_text() == "work"
+                assert len(other_snapshots_of(mirror.target)) == bool(path)
+
+
+def a_write_to_a_half_patched_file_is_kept():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        (mirror.source / "db").write_bytes(os.urandom(8 * MIB))
+        mirror.run()
+        for text in (b"one", b"two"):
+            overwrite(mirror.source / "db", 0, text * MIB)
+            with mirror.running("--limit", "1k"):
+                wait_until(lambda start=2 * text: (mirror.target / "db").read_bytes()[:6] == start,
+                           60, "half a patch")
+            if text == b"two":
+                assert other_snapshots_of(mirror.target) == []
+                overwrite(mirror.target / "db", 2 * MIB, b"work")
+            mirror.run()
+            assert_equal(mirror.source, mirror.target)
+        assert (kept_before("pass", mirror.target) / "db").read_bytes()[2 * MIB:][:4] == b"work"
+
+
+def new_permissions_of_a_directory_stop_the_pass():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        (mirror.source / "team").mkdir()
+        mirror.run()
+        (mirror.target / "team/lock").touch()
+        (mirror.target / "team/lock").unlink()
+        mirror.run()
+        run("setfacl", "-m", f"u:{ADA}:r", mirror.target / "team")
+        mirror.refuses(6, "changed in the target: team")
+        mirror.run("--rollback")
+        assert_equal(mirror.source, mirror.target)
+
+
+def a_pass_after_an_unfinished_promotion_needs_a_rollback():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        for name in "ab":
+            (mirror.source / name).mkdir()
+            (mirror.source / name / "file").write_text(name)
+            os.utime(mirror.source / name / "file", (1, 1))
+        mirror.run()
+        for old, new in ("ac", "ba", "cb"):
+            (mirror.source / old).rename(mirror.source / new)
+        (mirror.source / "new").mkdir()
+        interrupt_a_pass(mirror)
+        cairn("snapshot", "create", mirror.target / "new", "obstacle")
+        fails(1, "could not be rolled back", "mirror", "promote", mirror.target)
+        assert (mirror.target / "a/file").read_text() == "a"
+        mirror.refuses(6, "partly promoted")
+        mirror.run("--rollback")
+        assert_equal(mirror.source, mirror.target)
+
+
+def a_history_of_hard_links_keeps_its_contents():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.root / "plain")
+        names = ("single", "linked", "linked outside", "gains a name")
+        for name in names:
+            (mirror.source / name).write_bytes(os.urandom(5 * MIB))
+        os.link(mirror.source / "linked", mirror.source / "second name")
+        os.link(mirror.source / "linked outside", c.mount / "outside")
+        mirror.run()
+        overwrite_unnoticed(mirror.source / "linked")
+        assert mirror.run()["copied_bytes"] < MIB
+        run("cp", "-al", mirror.target, c.root / "history")
+        history = describe(c.root / "history")
+        os.link(mirror.source / "gains a name", mirror.source / "new name")
+        for name in names:
+            overwrite_unnoticed(mirror.source / name)
+        mirror.run()
+        assert_equal(mirror.source, mirror.target)
+        assert_described(history, c.root / "history")
+
+
+def a_whole_copy_outlasts_repeated_failures_to_replace_it():
+    with cluster(**SMALL) as c, mounted("tmpfs", c.root / "disk", "-o", "size=8m") as disk:
+        mirror = Mirror(c.mount / "data", disk)
+        (mirror.source / "db").write_bytes(os.urandom(5 * MIB))
+        name = mirror.run()["snapshot"]
+        arrived = (disk / "db").read_bytes()
+        cairn("snapshot", "rm", mirror.source, name, "--force")
+        (mirror.source / "db").write_bytes(os.urandom(9 * MIB))
+        for _ in range(2):
+            mirror.refuses(7, "No space left")
+            assert (disk / "db").read_bytes() == arrived
+
+
+def the_owner_continues_after_a_first_pass_by_root():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o755)
+        (c.mount / "ada").mkdir()
+        os.chown(c.mount / "ada", ADA, ADA)
+        for name, target in (("plain", c.root / "plain"), ("cairn", c.mount / "copy")):
+            mirror = Mirror(c.mount / "ada", target, name=name, user=ADA)
+            cairn("mirror", "run", *mirror.words)
+            mirror.run()
+
+
+def the_default_lag_follows_the_interval():
+    def lag_after(*settings):
+        return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
+
+    with cluster(**SMALL) as c:
+        assert [lag_after(), lag_after("--every", "1h"), lag_after("--max-lag", "5h"),
+                lag_after("--every", "2h"), lag_after("--every", "6h")] == [48, 2, 5, 5, 12]
+
+
+if __name__ == "__main__":
+    main(work_right_after_a_killed_pass_is_kept, a_write_to_a_half_patched_file_is_kept,
+         new_permissions_of_a_directory_stop_the_pass,
+         a_pass_after_an_unfinished_promotion_needs_a_rollback,
+         a_history_of_hard_links_keeps_its_contents,
+         a_whole_copy_outlasts_repeated_failures_to_replace_it,
+         the_owner_continues_after_a_first_pass_by_root, the_default_lag_follows_the_interval)
