@@ -27,10 +27,10 @@ def make_small_files(top: pathlib.Path, count: int) -> None:
 
 
 def tree_copy(cairn: Cairn, scale: float) -> Iterator[Row]:
-    """cairn copy, rsync and fpsync copy 2,000 small files in and out; then a large file."""
+    """cairn copy, rsync and fpsync copy 5,000 small files in and out; then a large file."""
     cairn.start()
     bench, rack = Bench(cairn, scale, None), cairn.rack
-    count, local = bench.scaled(2000), rack.root / "local"
+    count, local = bench.scaled(5000), rack.root / "local"
     make_small_files(local / "small", count)
     programs: dict[str, list[object]] = {
         "cairn copy": [cairn.programs / "cairn", "copy"],
