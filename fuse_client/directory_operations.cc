@@ -74,14 +74,17 @@ size_t AppendPlus(fuse_req_t request, char* to, size_t room, const DirectoryItem
 }
 
 // The entries of a directory belong to its inode series.
-dev_t InodeSeriesOf(fuse_req_t request, InodeId directory) {
+Result<dev_t> InodeSeriesOf(fuse_req_t request, InodeId directory) {
   if (directory.value < shown_inode::kIdsPerSlot) return 0;  // It is in no snapshot.
-  const Result<Entry> entry = FileSystemOf(request).GetAttributes(directory);
-  return entry ? entry->attributes.st_dev : 0;
+  ASSIGN_OR_RETURN(const Entry entry, FileSystemOf(request).GetAttributes(directory));
+  return entry.attributes.st_dev;
 }
 
 void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
                fuse_file_info* file, bool attributes) {
+  const Result<dev_t> found = InodeSeriesOf(request, InodeOf(inode));
+  if (!found) return ReplyStatus(request, found.error());
+  const dev_t series = *found;
   DeletionsOf(request).OnListed(KernelLink::CallingThread(), InodeOf(inode));
   std::vector<char> buffer(size);
   size_t used = 0;
@@ -89,7 +92,6 @@ void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
   Identity caller = CallerOf(request);
   caller.keeps_access_time = (stream->open_flags() & O_NOATIME) != 0;
   ListingGrants grants(request, InodeOf(inode));
-  const dev_t series = InodeSeriesOf(request, InodeOf(inode));
   DirectoryItem in_series;
   const auto append = [&](char* to, size_t room, const DirectoryItem& listed) {
     if (series != 0) (in_series = listed).attributes.st_dev = series;
@@ -97,16 +99,15 @@ void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
     return attributes ? AppendPlus(request, to, room, item, grants)
                       : AppendPlain(request, to, room, item);
   };
-  Status status =
-      stream->ReadFrom(FileSystemOf(request), caller, static_cast<uint64_t>(offset),
-                       attributes, [&](const DirectoryItem& item) {
-                         size_t needed = append(buffer.data() + used, size - used, item);
-                         if (needed > size - used) return false;
-                         used += needed;
-                         ScopesOf(request).OnListed(CallingActor(),
-                                                    InodeId(item.attributes.st_ino));
-                         return true;
-                       });
+  Status status = stream->ReadFrom(
+      FileSystemOf(request), caller, static_cast<uint64_t>(offset), attributes,
+      [&](const DirectoryItem& item) {
+        size_t needed = append(buffer.data() + used, size - used, item);
+        if (needed > size - used) return false;
+        used += needed;
+        ScopesOf(request).OnListed(CallingActor(), InodeId(item.attributes.st_ino));
+        return true;
+      });
   if (!status.ok() && used == 0) return ReplyStatus(request, status);
   fuse_reply_buf(request, buffer.data(), used);
 }

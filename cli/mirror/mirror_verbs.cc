@@ -9,14 +9,13 @@
 #include "cli/coordination/guarded_command.h"
 #include "cli/copy/tuning_options.h"
 #include "cli/mirror/mirror_settings.h"
+#include "cli/mirror/pass_schedule.h"
 #include "cli/mirror/passes.h"
 #include "cli/snapshots/retention.h"
 #include "cli/verb.h"
 
 namespace cairn::mirroring {
 namespace {
-
-constexpr std::chrono::seconds kRetryAfterFailure(60);
 
 struct MirrorVerbOptions {
   std::string directory;
@@ -51,30 +50,26 @@ Result<ExitCode> RunOnce(const MirrorVerbOptions& options, const PassOptions& pa
 // Both sides are opened again for each pass, so a new mount is picked up. It ends only when a
 // command is interrupted, or by a signal.
 Status Follow(const MirrorVerbOptions& options, PassOptions pass, const Console& console) {
-  std::chrono::seconds retry = kRetryAfterFailure;
+  using enum PassSchedule::Outcome;
+  PassSchedule schedule;
   while (true) {
     const BootTime began = SystemClock().Now();
     const Result<Mirror> mirror = Mirror::Open(options.directory, options.name);
     Result<ExitCode> result =
         mirror ? RunOnce(options, pass, *mirror, console) : Fail(mirror.error());
-    const bool has_failed = !result || *result != ExitCode::kOk;
-    const bool has_run = result.has_value();
-    if (has_run) pass.rolls_back = false;
-    if (result && *result == ExitCode::kOk && !options.has_command())
+    const auto outcome = !result ? kError : *result == ExitCode::kOk ? kComplete : kIncomplete;
+    if (outcome != kError) pass.rolls_back = false;
+    if (outcome == kComplete && !options.has_command())
       result = VerifyIfDue(*mirror, pass, console);
     if (!result && result.error().code() == ErrorCode::kCancelled) return result.error();
     if (!result) PrintFailure(result.error(), ExitCodeOf(result.error()), options.json, console);
     constexpr uint64_t kMaxSeconds = uint64_t{1} << 32;
-    std::chrono::seconds interval = kRetryAfterFailure;
-    if (mirror) {
-      interval =
-          std::chrono::seconds(std::min(mirror->status.settings().every_seconds(), kMaxSeconds));
-    }
-    if (has_failed) interval = std::min(interval, has_run ? retry : kRetryAfterFailure);
-    // A file that stays unreadable must not cause a walk of the whole tree every minute.
-    retry = has_failed && has_run ? 2 * interval : kRetryAfterFailure;
+    const std::chrono::seconds every =
+        mirror
+            ? std::chrono::seconds(std::min(mirror->status.settings().every_seconds(), kMaxSeconds))
+            : PassSchedule::kFirstRetry;
     console.out.flush();
-    std::this_thread::sleep_for(began + interval - SystemClock().Now());
+    std::this_thread::sleep_for(began + schedule.After(outcome, every) - SystemClock().Now());
   }
 }
 

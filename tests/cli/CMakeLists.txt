@@ -7,6 +7,7 @@ cairn_test(cli_test
     connection/cluster_lookup_test.cc connection/survey_test.cc
     coordination/transaction_paths_test.cc coordination/transaction_text_test.cc
     copy/byte_ranges_test.cc copy/progress_test.cc mirror/change_plan_test.cc
+    mirror/pass_schedule_test.cc
     dev/dev_cluster_test.cc dev/dev_metaservers_test.cc dev/process_test.cc dev/shape_test.cc
     files/change_command_test.cc files/shell_scanner_test.cc
     files/cursor_file_test.cc files/df_test.cc files/layout_verbs_test.cc files/risk_text_test.cc

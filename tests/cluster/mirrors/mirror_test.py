@@ -133,6 +133,7 @@ def random_changes_arrive_although_mounts_and_leaders_are_killed():
         run("umount", "-l", site.mount)
         for session in site.status()["sessions"]:
             site.cairn("session", "evict", session["session"], check=False)
+        wait_until(lambda: not site.status()["sessions"], 60, "the mount's locks to be released")
         site.up()
 
     def kill_leader(site):
