@@ -24,10 +24,11 @@ cairn_library(cairn_cli
     copy/attributes.cc copy/checkpoints.cc copy/copy_report.cc copy/copy_run.cc copy/copy_verb.cc
     copy/file_copier.cc copy/file_data.cc copy/file_transfer.cc copy/hard_links.cc copy/node.cc
     copy/progress.cc copy/tree_copier.cc copy/tuning_options.cc copy/walk.cc copy/work_stack.cc
+    copy/mirror_marks.cc copy/source_directories.cc
     mirror/admission.cc mirror/apply_changes.cc mirror/backup_command.cc mirror/cairn_directory.cc
     mirror/change_plan.cc mirror/child_command.cc mirror/copy_pass.cc mirror/mirror_settings.cc
     mirror/mirror_target.cc mirror/mirror_verbs.cc mirror/promote.cc mirror/target_changes.cc
-    mirror/target_state.cc mirror/verify.cc mirror/foreign_files.cc copy/source_directories.cc
+    mirror/target_state.cc mirror/verify.cc mirror/foreign_files.cc
     dev/clients.cc dev/dev_add.cc dev/dev_cluster.cc dev/dev_down.cc dev/dev_fault.cc
     dev/dev_signal.cc dev/dev_start.cc dev/dev_up.cc dev/free_ports.cc dev/metaservers.cc
     dev/process.cc dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc

@@ -54,7 +54,7 @@ Result<std::string> ReadSized(const Read& read) {
     if (length >= 0) return buffer.substr(0, static_cast<size_t>(length));
     if (errno != ERANGE) break;
   }
-  return Fail(Status::FromErrno(errno, "cannot read the extended attributes"));
+  return Fail(Check(-1, "cannot read the extended attributes"));
 }
 
 Result<Xattrs> ReadXattrs(const Node& node, const Preserved& preserved) {
@@ -88,13 +88,12 @@ Status WithAdvice(const Status& failure, std::string_view given_up) {
 }
 
 Status StoreXattr(const std::string& path, const std::string& name, const std::string& value) {
-  if (::setxattr(path.c_str(), name.c_str(), value.data(), value.size(), 0) == 0) return OkStatus();
-  const int error = errno;
   const std::string what = name == kNfs4Acl ? "NFSv4 ACL"
                            : IsAcl(name)    ? "ACL"
                                             : "extended attribute " + Printable(name);
-  return WithAdvice(Status::FromErrno(error, "cannot store the " + what),
-                    IsAcl(name) ? "acls" : "xattrs");
+  const std::string failure = "cannot store the " + what;
+  const int stored = ::setxattr(path.c_str(), name.c_str(), value.data(), value.size(), 0);
+  return WithAdvice(Check(stored, failure), IsAcl(name) ? "acls" : "xattrs");
 }
 
 // A new file may have inherited an ACL, which is removed too. Returns whether anything has changed.
@@ -197,7 +196,14 @@ Status CopyAttributes(const Node& source, const Node& target, const Preserved& p
   const std::array<timespec, 2> times{wanted.st_atim, wanted.st_mtim};
   note(Check(::utimensat(AT_FDCWD, path.c_str(), changed_xattrs ? times.data() : nullptr, 0),
              "cannot set the times"));
-  return first_error;
+  if (first_error.ok() || MayChangeAttributes(target.status)) return first_error;
+  return Status::Error(first_error.code(), "cannot set the attributes: it belongs to user {}{}",
+                       target.status.st_uid,
+                       S_ISDIR(wanted.st_mode) ? " (--without owners accepts this)" : "");
+}
+
+bool MayChangeAttributes(const Stat& target) {
+  return ::geteuid() == 0 || ::geteuid() == target.st_uid;
 }
 
 Status CheckUnchanged(const Node& source, const Node& target) {

@@ -32,6 +32,9 @@ Result<bool> HasSameXattrs(const Node& source, const Node& target, const Preserv
 // after all extended attributes are stored, so a file with that time needs no further comparison.
 Status CopyAttributes(const Node& source, const Node& target, const Preserved& preserved);
 
+// Returns whether the caller is the file's owner or root.
+bool MayChangeAttributes(const Stat& target);
+
 // Fails if the source has changed since its status was read. The copy's later change time would
 // hide that from the next run, so the copy then gets the present modification time.
 Status CheckUnchanged(const Node& source, const Node& target);

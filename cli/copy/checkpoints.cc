@@ -22,7 +22,12 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
   if (::mkdirat(root.get(), name.c_str(), S_IRWXU) != 0 && errno != EEXIST)
     return Fail(Status::FromErrno(errno, "cannot create " + name));
   StateDirectory state;
-  ASSIGN_OR_RETURN(state.directory_, OpenAt(root.get(), name, O_RDONLY | O_DIRECTORY));
+  Result<Node> directory = OpenAt(root.get(), name, O_RDONLY | O_DIRECTORY);
+  if (!directory) {
+    return Fail(directory.error().code(), "{}: {} (is it another user's unfinished copy?)", name,
+                directory.error().message());
+  }
+  state.directory_ = *std::move(directory);
   ASSIGN_OR_RETURN(state.lock_, OpenAt(state.directory_.get(), kLockName, O_RDWR | O_CREAT));
   state.FollowOwner(root);
   struct flock whole{};

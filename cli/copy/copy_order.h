@@ -13,7 +13,9 @@ namespace cairn::copying {
 
 inline constexpr char kCopyStateName[] = ".cairn-copy";
 inline constexpr char kMirrorStateName[] = ".cairn-mirror";
-inline constexpr char kStagingName[] = "staging";  // In the state directory of a mirror.
+// In the state directory of a mirror.
+inline constexpr char kStateFileName[] = "state";
+inline constexpr char kStagingName[] = "staging";
 
 // An entry that differs between two snapshots, or a directory on the way to one.
 struct Change {
@@ -46,6 +48,7 @@ struct CopyOrder {
   CopyTuning tuning;
   bool writes = true;  // Otherwise the differences are reported.
   bool deletes = false;
+  bool enters_mounts = true;  // Otherwise it skips file systems that are mounted in the source.
   // The source is no snapshot, so a file whose change time is later than its copy's is compared.
   bool source_is_live = true;
   // Returns whether the bytes of a file must be compared whatever its times, or those of all files

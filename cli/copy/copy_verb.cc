@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "cli/copy/copy_run.h"
+#include "cli/copy/mirror_marks.h"
 #include "cli/copy/tuning_options.h"
 #include "cli/files/change_text.h"
 #include "cli/files/mount_caller.h"
@@ -40,6 +41,7 @@ Result<Node> OpenOrCreateTarget(const CopyVerbOptions& options, const Node& sour
   if (target || target.error().code() != ErrorCode::kNotFound) {
     RETURN_IF_ERROR(target);
     RETURN_IF_ERROR(CheckNotNested(source, *target, true, options.deletes));
+    if (!options.dry_run) RETURN_IF_ERROR(CheckIsOutsideTargets(*target));
     return target;
   }
   std::filesystem::path path(options.target);
@@ -49,21 +51,9 @@ Result<Node> OpenOrCreateTarget(const CopyVerbOptions& options, const Node& sour
   RETURN_IF_ERROR(Check(parent.get(), "cannot open its parent directory"));
   RETURN_IF_ERROR(CheckNotNested(source, parent, false, options.deletes));
   if (options.dry_run) return Node();
+  RETURN_IF_ERROR(CheckIsOutsideTargets(parent));
   RETURN_IF_ERROR(Check(::mkdir(options.target.c_str(), S_IRWXU), "cannot create"));
   return OpenRoot(options.target);
-}
-
-// A restore from such a source would look complete.
-void ReportUnfinishedMirror(const Node& source, CopyReport& report) {
-  const auto has = [&](const char* name) {
-    return OpenBelow(source.get(), fmt::format("{}/{}", kMirrorStateName, name)).has_value();
-  };
-  if (!has(kStagingName) && !has(kProgressName)) return;
-  report.AddProblem(
-      kMirrorStateName,
-      {ErrorCode::kIoError,
-       "the source is in the middle of a mirror's pass, so files may be missing: finish the pass, "
-       "copy a snapshot of the source, or run 'cairn mirror promote' on it"});
 }
 
 Status CopyTree(CopyOrder order, const Node& source, const Node& target, CopyReport& report) {
@@ -98,6 +88,7 @@ ExitCode Conclude(const CopyVerbOptions& options, const CopyReport& copied,
   if (problems > 0) {
     console.err << fmt::format("cairn: {} could not be {}\n", CountText(problems, "path"),
                                options.dry_run || copied.problems == 0 ? "compared" : "copied");
+    if (options.verifies && verified == nullptr) console.err << "cairn: nothing was verified\n";
   }
   if (differences > 0)
     console.err << fmt::format("cairn: verification found {} (--compare-all repairs the target)\n",
@@ -117,7 +108,8 @@ Result<ExitCode> RunCopyVerb(const CopyVerbOptions& options, const Console& cons
   const Result<Node> target = OpenOrCreateTarget(options, *source);
   if (!target) return Fail(PrefixWithPath(options.target, target.error()));
   CopyReport copied(console, options.json);
-  ReportUnfinishedMirror(*source, copied);
+  if (const Status whole = CheckIsOutsidePass(*source); !whole.ok())
+    copied.AddProblem(kMirrorStateName, whole);
   if (!options.dry_run || !options.verifies)
     RETURN_IF_ERROR(PrefixWithPath(options.target, CopyTree(order, *source, *target, copied)));
   if (!options.verifies || copied.problems > 0) return Conclude(options, copied, nullptr, console);

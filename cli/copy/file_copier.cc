@@ -161,7 +161,8 @@ Status FileCopier::UpdateAttributes(const Entry& entry) {
   source.status = entry.source;  // The contents were compared at that version.
   ASSIGN_OR_RETURN(const Node target, OpenAt(entry.directory->target.get(), entry.name, O_PATH));
   // The copy's new change time spares the next run this check.
-  if (walk_.order.writes && (walk_.order.source_is_live || !has_same_status)) {
+  const bool refreshes = walk_.order.source_is_live && MayChangeAttributes(target.status);
+  if (walk_.order.writes && (refreshes || !has_same_status)) {
     RETURN_IF_ERROR(CopyAttributes(source, target, preserved));
     return walk_.order.source_is_live ? CheckUnchanged(source, target) : OkStatus();
   }

@@ -68,6 +68,7 @@ class Transfer {
     const OnRange on_range = [this](Range range, uint64_t read_bytes) {
       walk_.report.visited_bytes += range.size();
       walk_.report.copied_bytes += read_bytes;
+      copied_bytes_ += read_bytes;
       if (is_resumable()) walk_.checkpoints->NoteCopied(temporary_name_, version_, range);
       if (is_large() && !is_patch_ && read_bytes > 0) StartWriting(target_, range);
       return walk_.Pace(read_bytes);
@@ -191,6 +192,13 @@ class Transfer {
     return Check(::close(::dup(target_.get())), "cannot write");
   }
 
+  // The file is emptied first, because a trash would keep its space.
+  void Discard() {
+    walk_.report.copied_bytes -= copied_bytes_;
+    (void)Check(::ftruncate(target_.get(), 0), "cannot truncate").ok();
+    (void)::unlinkat(target_directory(), created_name_.c_str(), 0);
+  }
+
   Status Finish() {
     absl::ReleasableMutexLock lock(&mu_);
     Status status = status_;
@@ -206,8 +214,7 @@ class Transfer {
     // The next run continues a large file if only the source has failed to answer.
     if (!status.ok() && is_resumable() && !CheckResponds(walk_.source_root).ok()) return status;
     if (is_resumable()) walk_.checkpoints->Forget(temporary_name_);
-    if (!status.ok() && !created_name_.empty())
-      (void)::unlinkat(target_directory(), created_name_.c_str(), 0);
+    if (!status.ok() && !created_name_.empty()) Discard();
     RETURN_IF_ERROR(status);
     ++walk_.report.copied_files;
     RETURN_IF_ERROR(attributes);
@@ -223,6 +230,7 @@ class Transfer {
   std::string created_name_;  // Empty if the file is changed in place.
   std::string temporary_name_;
   bool is_patch_ = false;
+  std::atomic<uint64_t> copied_bytes_ = 0;
   absl::Mutex mu_;
   ByteRanges pending_ ABSL_GUARDED_BY(mu_);
   uint64_t piece_bytes_ ABSL_GUARDED_BY(mu_) = 0;

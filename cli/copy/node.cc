@@ -45,7 +45,11 @@ Node Node::Duplicate() const {
 }
 
 Status Check(int64_t result, std::string_view what) {
-  return result < 0 ? Status::FromErrno(errno, what) : OkStatus();
+  if (result >= 0) return OkStatus();
+  const int error = errno;
+  Status status = Status::FromErrno(error, what);
+  if (error == EOPNOTSUPP) return {ErrorCode::kNotSupported, status.message()};
+  return error == ENODATA ? Status(ErrorCode::kNoData, status.message()) : status;
 }
 
 Result<Node> OpenRoot(const std::string& path) {

@@ -10,8 +10,8 @@
 #include <cstring>
 #include <filesystem>
 
+#include "cli/files/local_file.h"
 #include "common/hash.h"
-#include "common/shown_inode.h"
 
 namespace cairn::copying {
 namespace {
@@ -55,8 +55,8 @@ DirectoryRecords ParseDirectoryRecords(std::string_view bytes) {
   return records;
 }
 
-SourceDirectories::SourceDirectories(const Node& source_root, const Node& target_root,
-                                     bool writes) {
+SourceDirectories::SourceDirectories(const Node& source_root, const Node& target_root, bool writes)
+    : is_snapshot_(source_root.status.st_ino >= kFirstInodeInSnapshots && IsOnCairn(source_root)) {
   if (!target_root.descriptor.is_open() || !HasStableInodes(source_root)) return;
   const Result<std::string> target = ReadLink(AT_FDCWD, target_root.ProcPath());
   const Result<Node> cache = OpenCacheDirectory();
@@ -72,8 +72,7 @@ SourceDirectories::SourceDirectories(const Node& source_root, const Node& target
 }
 
 uint64_t SourceDirectories::NumberOf(const Stat& directory, const Stat& parent) {
-  const uint64_t live = FromShownInode(directory.st_ino) % shown_inode::kIdsPerSlot;
-  return (live + 1) | (directory.st_dev == parent.st_dev ? 0 : kMountPointBit);
+  return (directory.st_ino + 1) ^ (directory.st_dev == parent.st_dev ? 0 : kMountPointBit);
 }
 
 SourceDirectories::Origin SourceDirectories::Compare(const std::string& path,
@@ -92,6 +91,7 @@ void SourceDirectories::Note(const std::string& path, uint64_t number, bool repl
 
 void SourceDirectories::NoteProblem(std::string path) {
   const absl::MutexLock lock(&mu_);
+  has_problem_ = true;
   replacing_.erase(path);
   while (!path.empty()) {
     const size_t slash = path.rfind('/');
@@ -103,6 +103,8 @@ void SourceDirectories::NoteProblem(std::string path) {
 void SourceDirectories::Commit() {
   const absl::MutexLock lock(&mu_);
   for (const auto& [path, number] : replacing_) Append(path, number);
+  // The record of a snapshot serves only to resume. The next one may have the same numbers.
+  if (is_snapshot_ && !has_problem_) Append("", kUnfinished);
 }
 
 // A run visits each path once, so it need not keep what it appends in memory.

@@ -26,7 +26,9 @@ class SourceDirectories {
   // Unless it `writes`, the record is only read.
   SourceDirectories(const Node& source_root, const Node& target_root, bool writes);
 
-  // Returns a number that the directory has on every mount, and in every snapshot.
+  bool is_snapshot() const { return is_snapshot_; }  // The source lies in a Cairn snapshot.
+
+  // Returns a number that the directory has on every mount.
   static uint64_t NumberOf(const Stat& directory, const Stat& parent);
 
   Origin Compare(const std::string& path, uint64_t number) const;
@@ -40,10 +42,12 @@ class SourceDirectories {
  private:
   void Append(const std::string& path, uint64_t number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  const bool is_snapshot_;
   mutable absl::Mutex mu_;
   Node file_ ABSL_GUARDED_BY(mu_);  // Open if records are appended.
   DirectoryRecords records_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, uint64_t> replacing_ ABSL_GUARDED_BY(mu_);
+  bool has_problem_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 }  // namespace cairn::copying

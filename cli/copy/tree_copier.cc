@@ -137,7 +137,10 @@ Status TreeCopier::List(const DirectoryPtr& directory) {
   const std::string path = directory->PathOf("");
   if (record != nullptr && !directory->is_new) {
     directory->origin = record->Compare(path, NumberOf(*directory));
-    directory->is_replaced |= directory->origin == SourceDirectories::Origin::kOther;
+    // Change times do not say whether the target is older or newer than a snapshot.
+    directory->is_replaced |=
+        directory->origin == SourceDirectories::Origin::kOther ||
+        (directory->origin == SourceDirectories::Origin::kUnknown && record->is_snapshot());
   }
   if (directory->visits_all && !directory->is_new) RETURN_IF_ERROR(HandleExtraNames(*directory));
   directory->is_distrusted |= directory->is_replaced;
@@ -204,6 +207,7 @@ Status TreeCopier::Visit(Entry& entry) {
   ASSIGN_OR_RETURN(const std::optional<Stat> source, StatAt(directory.source.get(), entry.name));
   if (!source) return VisitAbsent(entry);
   entry.source = *source;
+  if (!order.enters_mounts && source->st_dev != directory.source.status.st_dev) return OkStatus();
   if (directory.change != nullptr) {
     const auto found = directory.change->children.find(entry.name);
     if (found != directory.change->children.end()) entry.change = &found->second;
@@ -256,8 +260,10 @@ void TreeCopier::FinishDirectory(const std::string& path, const Node& source, co
   const Preserved& preserved = walk_.order.tuning.preserved;
   const auto finish = [&]() -> Status {
     ASSIGN_OR_RETURN(const Node now, Reopen(target, O_PATH));
+    const bool is_own = MayChangeAttributes(now.status);
+    if (!is_own && !preserved.owners) return OkStatus();  // Such as a group's shared directory.
     // The copy's new change time tells the next run that it was checked.
-    const bool is_outdated = walk_.order.writes && walk_.order.source_is_live &&
+    const bool is_outdated = is_own && walk_.order.writes && walk_.order.source_is_live &&
                              Nanoseconds(source.status.st_ctim) >= Nanoseconds(now.status.st_ctim);
     if (!is_outdated && HasSameStatus(source.status, now.status, preserved)) {
       ASSIGN_OR_RETURN(const bool has_same_xattrs, HasSameXattrs(source, now, preserved));

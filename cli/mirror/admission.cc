@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "cli/copy/mirror_marks.h"
 #include "cli/copy/tree_copier.h"
 #include "cli/files/change_text.h"
 #include "cli/mirror/apply_changes.h"
@@ -116,6 +117,9 @@ Status CheckAdmission(const Mirror& mirror, const MirrorTarget& target, bool rol
       (cairn != nullptr && LiesInOnAnyMount(mirror.source, *cairn))) {
     return target.WithPath({ErrorCode::kInvalidArgument, "the source lies inside it"});
   }
+  const Result<Node> parent = copying::OpenAt(target.root().get(), "..", O_PATH);
+  if (parent && copying::IdOf(parent->status) != copying::IdOf(target.root().status))
+    RETURN_IF_ERROR(target.WithPath(copying::CheckIsOutsideTargets(*parent)));
   return target.WithPath(CheckState(mirror, target, rolls_back));
 }
 

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "cli/copy/mirror_marks.h"
 #include "cli/files/change_text.h"
 #include "cli/mirror/child_command.h"
 #include "cli/mirror/passes.h"
@@ -31,6 +32,7 @@ Status ReleaseLeftovers(const Mirror& mirror) {
 Result<int> RunInSnapshot(const Mirror& mirror, const v1::SnapshotInfo& snapshot,
                           std::vector<std::string> words) {
   ASSIGN_OR_RETURN(const Node root, mirror.source.OpenSnapshot(snapshot));
+  RETURN_IF_ERROR(copying::CheckIsOutsidePass(root));
   (void)::flock(root.get(), LOCK_EX | LOCK_NB);
   std::error_code error;
   const std::string path = std::filesystem::read_symlink(root.ProcPath(), error);

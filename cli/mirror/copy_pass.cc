@@ -6,6 +6,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "cli/copy/copy_run.h"
+#include "cli/copy/mirror_marks.h"
 #include "cli/files/change_text.h"
 #include "cli/mirror/apply_changes.h"
 #include "cli/mirror/child_command.h"
@@ -68,7 +69,8 @@ class Pass {
     ASSIGN_OR_RETURN(const v1::SnapshotInfo snapshot,
                      mirror_.source.TakeFor(mirror_.name(), TimeForName()));
     ASSIGN_OR_RETURN(const Node newer, mirror_.source.OpenSnapshot(snapshot));
-    const Status allowed = CheckSourceIsNotEmpty(options_.tuning, newer, target_.root());
+    Status allowed = copying::CheckIsOutsidePass(newer);
+    if (allowed.ok()) allowed = CheckSourceIsNotEmpty(options_.tuning, newer, target_.root());
     if (!allowed.ok()) {
       (void)ReleaseAllButBase().ok();
       return Fail(allowed);
@@ -272,6 +274,7 @@ Result<ExitCode> PreviewPass(const Mirror& mirror, const PassOptions& options,
   copying::CopyOrder order = SnapshotCopyOrder(options.tuning);
   order.writes = false;
   order.source_is_live = true;
+  order.enters_mounts = false;
   copying::CopyReport report(console, options.json);
   const Node missing;
   RETURN_IF_ERROR(RunCopy(order, {mirror.source.node(), target ? target->root() : missing},

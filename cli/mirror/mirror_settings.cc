@@ -120,8 +120,9 @@ Result<ExitCode> RunMirrorLs(const SettingsOptions& options, const CairnDirector
                SnapshotIntervalText(mirror.settings().max_lag_seconds()),
                std::to_string(mirror.snapshots_size())},
               state == "ok" || state == "new" ? Colour::kNone : Colour::kWarning);
-    if (!mirror.error().empty())
-      errors += fmt::format("The last pass of {} failed: {}\n", mirror.name(), mirror.error());
+    if (mirror.error().empty()) continue;
+    errors += fmt::format("The last pass of mirror {} of {} failed: {}\n", mirror.name(),
+                          QuotedPath(PathOfMirror(options, mirror)), mirror.error());
   }
   if (options.json) {
     PrintJson({{"mirrors", list}}, console);

@@ -14,7 +14,8 @@
 namespace cairn::mirroring {
 namespace {
 
-constexpr char kStateFileName[] = "state";
+using copying::kStateFileName;
+
 constexpr char kMarkerName[] = "marker";
 
 // Takes the snapshots with the newest first. Only periods that have a snapshot count.
@@ -92,7 +93,10 @@ Result<Node> MirrorTarget::OpenStaging() const {
   const int state = state_directory_.node().get();
   if (::mkdirat(state, kStagingName, S_IRWXU) != 0 && errno != EEXIST)
     return Fail(WithPath(Status::FromErrno(errno, "cannot create the staging directory")));
-  return copying::OpenAt(state, kStagingName, O_RDONLY | O_DIRECTORY);
+  Result<Node> staging = copying::OpenAt(state, kStagingName, O_RDONLY | O_DIRECTORY);
+  if (!staging) return Fail(WithPath(PrefixWithPath(kStagingName, staging.error())));
+  copying::CopyOwner(state_directory_.node(), *staging);
+  return staging;
 }
 
 Status MirrorTarget::ClearStaging() const {

@@ -1,4 +1,6 @@
 // `cairn mirror run`, `verify` and `promote` (docs/operations/mirrors.md).
+#include <fcntl.h>
+
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -8,11 +10,13 @@
 #include "absl/strings/str_split.h"
 #include "cli/coordination/guarded_command.h"
 #include "cli/copy/tuning_options.h"
+#include "cli/files/change_text.h"
 #include "cli/mirror/mirror_settings.h"
 #include "cli/mirror/pass_schedule.h"
 #include "cli/mirror/passes.h"
 #include "cli/snapshots/retention.h"
 #include "cli/verb.h"
+#include "common/mount_table.h"
 
 namespace cairn::mirroring {
 namespace {
@@ -35,6 +39,15 @@ struct MirrorVerbOptions {
 
   bool has_command() const { return target.ends_with('\0'); }
 };
+
+void WarnOfMounts(const Mirror& mirror, const Console& console) {
+  const auto top = copying::ReadLink(AT_FDCWD, mirror.source.node().ProcPath());
+  for (const MountEntry& mount : ListMounts()) {
+    if (!top || !mount.mount_point.starts_with(*top + "/")) continue;
+    console.err << fmt::format("cairn: the file system that is mounted on {} is not mirrored\n",
+                               QuotedPath(mount.mount_point));
+  }
+}
 
 Result<ExitCode> RunOnce(const MirrorVerbOptions& options, const PassOptions& pass,
                          const Mirror& mirror, const Console& console) {
@@ -82,6 +95,7 @@ Result<ExitCode> RunMirrorRun(const MirrorVerbOptions& options, const Console& c
   ASSIGN_OR_RETURN(pass.tuning, options.tuning.Parse());
   ASSIGN_OR_RETURN(pass.retention, ParseRetention(options.keep));
   ASSIGN_OR_RETURN(const Mirror mirror, Mirror::Open(options.directory, options.name));
+  WarnOfMounts(mirror, console);
   if (options.dry_run) return PreviewPass(mirror, pass, console);
   if (options.follows) return Fail(Follow(options, pass, console));
   return RunOnce(options, pass, mirror, console);

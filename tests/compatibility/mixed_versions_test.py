@@ -248,6 +248,28 @@ def an_old_mount_writes_through_snapshots_and_reads_them():
                 assert (mount / f"top/.snapshots/{number}/file").read_bytes() == contents
 
 
+def what_an_old_mount_writes_is_mirrored():
+    with mixed_cluster() as cluster:
+        cluster.write_files()
+        for server in SERVERS:
+            cluster.start(*server)
+        cluster.found()
+        cluster.wait_full()
+        old, new = cluster.mount_with(old_programs(RELEASE)), cluster.mount_with(NEW)
+        make_tree(old / "top")
+        run(NEW / "cairn", "mirror", "add", new / "top", "m")
+        with open(old / "top/image", "w+b", buffering=0) as file:
+            for size in (5 << 20, 5000):
+                os.pwrite(file.fileno(), os.urandom(size), 100)
+                os.fsync(file)
+                run(NEW / "cairn", "mirror", "run", new / "top", "m", new / "copy")
+                run("cmp", old / "top/image", old / "copy/image")
+        run(NEW / "cairn", "mirror", "verify", new / "top", "m", new / "copy")
+        run(NEW / "cairn", "mirror", "add", new / "top", "tape")
+        run(NEW / "cairn", "mirror", "run", new / "top", "tape", "--",
+            "cmp", "image", old / "top/.snapshots/mirror-tape/image")
+
+
 def an_old_mount_never_misreads_a_journal():
     def write_journal(path):
         with open(path, "wb", buffering=0) as file:
@@ -293,7 +315,7 @@ if __name__ == "__main__":
     del sys.argv[1]
     cases = [a_rolling_upgrade_and_the_way_back_lose_nothing, snapshots_travel_between_the_releases,
              an_old_mount_writes_through_snapshots_and_reads_them,
-             an_old_mount_never_misreads_a_journal,
+             an_old_mount_never_misreads_a_journal, what_an_old_mount_writes_is_mirrored,
              a_cluster_with_an_old_founder_begins_at_its_version]
     if OLD_VERSION < NEW_VERSION:
         cases.append(after_finalizing_old_servers_are_refused_and_old_clients_are_not)

@@ -25,6 +25,18 @@ def a_second_run_changes_nothing(cluster):
     assert 'cairn_health_status{cluster="trial"} 0' in metrics(cluster), metrics(cluster)
 
 
+def a_mirror_runs_as_a_service(cluster):
+    client = cluster.hosts["client1"]
+    cluster.host_variables["client1"] = {"cairn_mirrors": [{
+        "name": "disk", "directory": "/mnt/cairn/my work", "target": "/var/tmp/the copy",
+        "options": ["--limit", "50M"]}]}
+    client.run("mkdir '/mnt/cairn/my work'; cairn mirror add '/mnt/cairn/my work' disk --every 2s")
+    cluster.play("site", "--limit client1")
+    cluster.hosts["node1"].run("echo text >'/mnt/cairn/my work/file'")
+    wait_until(client.path("/var/tmp/the copy/file").exists, 60, "a pass")
+    assert not cluster.play("site", "--limit client1")
+
+
 def a_lost_host_is_replaced(cluster):
     with cluster.under_load():
         cluster.hosts.destroy("node3")
@@ -142,6 +154,7 @@ def a_wiped_host_becomes_a_cluster_of_one(cluster):
 STAGES = [
     a_file_written_on_one_host_is_read_on_another,
     a_second_run_changes_nothing,
+    a_mirror_runs_as_a_service,
     a_lost_host_is_replaced,
     the_new_host_alone_has_every_byte,
     a_drain_that_cannot_end_is_refused,

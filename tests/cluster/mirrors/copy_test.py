@@ -148,6 +148,43 @@ def a_directory_that_was_always_empty_is_emptied_in_the_target():
         assert_equal(source, target)
 
 
+def snapshots_are_copied_in_any_order():
+    with cluster(**SMALL) as c, local_trees() as (_, target):
+        live = c.mount / "data"
+        live.mkdir()
+        for name in ("v1", "v2"):
+            (live / "file").write_text(name)
+            os.utime(live / "file", (1, 1))
+            cairn("snapshot", "create", live, name)
+        for source, to in (("v1", target), ("v2", target), ("v1", target), ("..", target),
+                           ("v1", live)):
+            cairn("copy", live / ".snapshots" / source, to)
+            assert_equal(live / ".snapshots" / source, to)
+
+
+def users_copy_into_a_shared_directory():
+    with local_trees() as (source, target):
+        (source / "project").mkdir()
+        (source / "project/notes").write_text("text")
+        target.mkdir()
+        target.chmod(0o777)
+        (source / "project").chmod(0o777)
+        fails(7, "it belongs to user 0 (--without owners", "copy", source, target, user=ADA)
+        for user in (ADA, BEN):
+            (source / f"project/{user}").write_text("text")
+            cairn("copy", source, target, "--without", "owners", "--verify", user=user)
+            (source / "project/notes").chmod(0o644)
+        assert target.stat().st_mode & 0o777 == 0o777
+
+
+def a_file_system_without_extended_attributes_is_copied():
+    with local_trees() as (source, target):
+        (source / "file").write_text("text")
+        run("strace", "-f", "-o", "/dev/null", "-e", "inject=listxattr:error=EOPNOTSUPP",
+            binaries() / "cairn", "copy", source, target)
+        assert_equal(source, target)
+
+
 def a_killed_copy_continues_inside_a_large_file():
     with local_trees() as (source, target):
         (source / "large").write_bytes(os.urandom(48 * MIB))
@@ -203,6 +240,7 @@ def what_cannot_be_copied_is_listed_and_the_rest_arrives():
             for _ in range(2):
                 result = fails(7, "2 paths could not be copied", "copy", source, target)
                 assert "shared: cannot store the ACL" in result.stderr, result
+                assert "(--without acls accepts this)" in result.stderr, result
             cairn("copy", source, target, "--without", "acls,xattrs", "--verify")
         (source / "huge").write_bytes(os.urandom(6 * MIB))
         with mounted("tmpfs", target, "-o", "size=5m"):
@@ -298,6 +336,8 @@ if __name__ == "__main__":
          repeated_copies_follow_random_changes, the_removal_of_a_link_hides_no_change,
          a_swapped_directory_is_compared_even_if_it_changes_afterwards,
          a_directory_that_was_always_empty_is_emptied_in_the_target,
+         snapshots_are_copied_in_any_order, users_copy_into_a_shared_directory,
+         a_file_system_without_extended_attributes_is_copied,
          a_renamed_directory_hides_no_change, a_killed_copy_continues_inside_a_large_file,
          files_that_an_interrupted_copy_has_not_synced_are_compared,
          nothing_is_deleted_for_an_empty_unmounted_or_unreadable_source,

@@ -2,7 +2,7 @@
 
 import os
 
-from harness import cluster, main, run, wait_until
+from harness import binaries, cluster, main, run, wait_until
 from mirrors.copy_test import SMALL, mounted
 from mirrors.mirror_test import Mirror, kept_before, snapshots_of
 from mirrors.trees import (ADA, MIB, assert_described, assert_equal, cairn, describe, fails,
@@ -126,7 +126,7 @@ def a_whole_copy_outlasts_repeated_failures_to_replace_it():
             assert (disk / "db").read_bytes() == arrived
 
 
-def the_owner_continues_after_a_first_pass_by_root():
+def the_owner_continues_after_passes_by_root():
     with cluster(**SMALL) as c:
         c.root.chmod(0o755)
         (c.mount / "ada").mkdir()
@@ -135,6 +135,52 @@ def the_owner_continues_after_a_first_pass_by_root():
             mirror = Mirror(c.mount / "ada", target, name=name, user=ADA)
             cairn("mirror", "run", *mirror.words)
             mirror.run()
+            (mirror.source / name).write_bytes(os.urandom(5 * MIB))
+            os.chown(mirror.source / name, ADA, ADA)
+            with mirror.running("--limit", "1k"):  # As root.
+                wait_until(lambda at=target: any(at.glob(".cairn-copy.*")), 60, "half a pass")
+            mirror.run()
+
+
+def a_target_is_mirrored_onward_only_between_passes():
+    with cluster(**SMALL) as c:
+        first = Mirror(c.mount / "data", c.mount / "copy")
+        (first.source / "file").write_text("text")
+        first.run()
+        second = Mirror(first.target, c.root / "disk", name="disk")
+        cairn("mirror", "add", first.target, "tape")
+        second.run()
+        (first.source / "file").rename(first.source / "zz")
+        interrupt_a_pass(first)
+        second.refuses(6, "in the middle of a mirror's pass")
+        fails(6, "in the middle", "mirror", "run", first.target, "tape", "--", "true")
+        assert (second.target / "file").exists()
+        first.run("--then", f"{binaries()}/cairn mirror run {first.target} disk {second.target}")
+        assert_equal(first.source, second.target)
+
+
+def nothing_is_copied_into_a_target():
+    with cluster(**SMALL) as c:
+        outer = Mirror(c.mount / "a", c.root / "disk")
+        inner = Mirror(c.mount / "b", outer.target / "b")
+        outer.run()
+        inner.refuses(6, "is the target of a mirror")
+        for target in (outer.target, inner.target):
+            fails(6, "is the target of a mirror", "copy", inner.source, target)
+        assert os.listdir(outer.target) == [".cairn-mirror"]
+        cairn("mirror", "promote", outer.target)
+        inner.run()
+
+
+def a_file_system_below_the_directory_is_named_and_left_out():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.root / "plain")
+        with mounted("tmpfs", mirror.source / "volume") as volume:
+            (volume / "file").write_text("text")
+            for options in (["-n"], []):
+                result = cairn("mirror", "run", *mirror.words, *options)
+                assert "volume is not mirrored" in result.stderr, result
+                assert "volume/file" not in result.stdout, result
 
 
 def the_default_lag_follows_the_interval():
@@ -152,4 +198,6 @@ if __name__ == "__main__":
          a_pass_after_an_unfinished_promotion_needs_a_rollback,
          a_history_of_hard_links_keeps_its_contents,
          a_whole_copy_outlasts_repeated_failures_to_replace_it,
-         the_owner_continues_after_a_first_pass_by_root, the_default_lag_follows_the_interval)
+         a_target_is_mirrored_onward_only_between_passes, nothing_is_copied_into_a_target,
+         a_file_system_below_the_directory_is_named_and_left_out,
+         the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)

@@ -15,7 +15,7 @@ import tempfile
 import time
 
 from browser import DASHBOARD, install_packages, open_page
-from harness import cluster, main, run, wait_until
+from harness import binaries, cluster, main, run, wait_until
 from http_pages import get_json, origins
 from monitoring.monitoring_test import MEBIBYTE, store
 from python_module import cairn
@@ -234,6 +234,19 @@ def a_queue_shows_its_depth_and_age_and_its_name_as_text():
             picture(page, "queues")
 
 
+def the_page_shows_the_age_of_each_backup():
+    with cluster(meta=1) as made, open_page() as page:
+        (made.mount / MARKUP).mkdir()
+        run(binaries() / "cairn", "mirror", "add", made.mount / MARKUP, "tape")
+        run(binaries() / "cairn", "mirror", "add", made.mount, "site2", "--max-lag", "1s")
+        run(binaries() / "cairn", "mirror", "run", made.mount / MARKUP, "tape", "--", "true")
+        page.do("open", origins(made)["meta1"])
+        page.wait_for("#mirrors", "behind never 0")
+        page.wait_for("#mirrors", f"tape /{MARKUP}")
+        page.wait_for("#mirrors", " ago 0")
+        picture(page, "mirrors")
+
+
 def the_page_shows_what_the_trash_holds():
     with cluster(meta=1) as made, open_page() as page:
         store(made.mount / "file", MEBIBYTE)
@@ -436,6 +449,7 @@ if __name__ == "__main__":
          a_queue_shows_its_depth_and_age_and_its_name_as_text,
          the_room_for_files_is_that_of_df,
          the_page_shows_what_the_trash_holds,
+         the_page_shows_the_age_of_each_backup,
          a_server_that_returns_with_its_data_makes_no_peak_in_the_graph,
          the_page_shows_a_dead_chunkserver_and_its_repair,
          the_page_outlives_its_own_metaserver_and_then_says_how_old_it_is,
