@@ -15,11 +15,14 @@ namespace {
 
 // File times come from several hosts, and some file systems round them.
 constexpr int64_t kClockMarginNanoseconds = 2'000'000'000;
+constexpr char kReserveName[] = "reserve";
+constexpr off_t kReserveBytes = 256 << 10;
 
 }  // namespace
 
 Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string& name) {
-  if (::mkdirat(root.get(), name.c_str(), S_IRWXU) != 0 && errno != EEXIST)
+  // Every reader of the target may see whether a pass is unfinished.
+  if (::mkdirat(root.get(), name.c_str(), S_IRWXU | S_IXGRP | S_IXOTH) != 0 && errno != EEXIST)
     return Fail(Status::FromErrno(errno, "cannot create " + name));
   StateDirectory state;
   Result<Node> directory = OpenAt(root.get(), name, O_RDONLY | O_DIRECTORY);
@@ -47,6 +50,25 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
 void StateDirectory::FollowOwner(const Node& root) const {
   CopyOwner(root, directory_);
   CopyOwner(directory_, lock_);
+}
+
+void StateDirectory::Reserve() const {
+  const Result<Node> file = OpenAt(directory_.get(), kReserveName, O_RDWR | O_CREAT);
+  if (!file || !S_ISREG(file->status.st_mode)) return;
+  CopyOwner(directory_, *file);
+  for (off_t bytes = kReserveBytes; bytes > file->status.st_size; bytes /= 2) {
+    if (::posix_fallocate(file->get(), 0, bytes) == 0) return;
+  }
+}
+
+Status StateDirectory::WithReserve(const std::function<Status()>& change) const {
+  Status status = change();
+  if (status.code() != ErrorCode::kNoSpace || ::unlinkat(directory_.get(), kReserveName, 0) != 0)
+    return status;
+  (void)::syncfs(directory_.get());  // Some file systems free the space only then.
+  status = change();
+  Reserve();
+  return status;
 }
 
 Result<int64_t> StateDirectory::Now() const {
@@ -87,7 +109,8 @@ Result<std::unique_ptr<Checkpoints>> Checkpoints::Begin(const Node& root,
   checkpoints->earlier_unsynced_ = progress.unsynced;
   checkpoints->began_ = now;
   progress.unsynced.emplace_back(now - kClockMarginNanoseconds, INT64_MAX);
-  RETURN_IF_ERROR(SaveFileAt(state.node(), kProgressName, FormatProgress(progress)));
+  RETURN_IF_ERROR(state.WithReserve(
+      [&] { return SaveFileAt(state.node(), kProgressName, FormatProgress(progress)); }));
   const absl::MutexLock lock(&checkpoints->mu_);
   checkpoints->partial_files_ = std::move(progress.partial_files);
   return checkpoints;
@@ -132,7 +155,7 @@ Status Checkpoints::SyncAll() {
   return OkStatus();
 }
 
-Status Checkpoints::Save() {
+Status Checkpoints::Save(bool is_last) {
   RETURN_IF_ERROR(loss_);
   ASSIGN_OR_RETURN(const int64_t now, state_.Now());
   Progress progress{earlier_unsynced_, {}};
@@ -146,7 +169,10 @@ Status Checkpoints::Save() {
       synced.code() == ErrorCode::kUnavailable || synced.code() == ErrorCode::kDeadlineExceeded;
   if (!is_only_slow) loss_ = synced;
   RETURN_IF_ERROR(synced);
-  return SaveFileAt(state_.node(), kProgressName, FormatProgress(progress));
+  const auto save = [&] {
+    return SaveFileAt(state_.node(), kProgressName, FormatProgress(progress));
+  };
+  return is_last ? state_.WithReserve(save) : save();
 }
 
 Result<bool> Checkpoints::End(bool has_visited_all) {
@@ -154,7 +180,7 @@ Result<bool> Checkpoints::End(bool has_visited_all) {
   const bool is_needed = !has_visited_all && !(earlier_unsynced_.empty() && partial_files_.empty());
   lock.Release();
   if (is_needed) {
-    RETURN_IF_ERROR(Save());
+    RETURN_IF_ERROR(Save(/*is_last=*/true));
     return false;
   }
   RETURN_IF_ERROR(loss_);

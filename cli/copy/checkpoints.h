@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -29,6 +30,11 @@ class StateDirectory {
   // Gives it to the owner of `root`, who may then run the next copy.
   void FollowOwner(const Node& root) const;
   void Unlock() { lock_ = Node(); }
+  // Sets a little space aside. A mirror that has filled its target needs that to start the pass
+  // that frees space.
+  void Reserve() const;
+  // Runs a change of the state, and again with the reserve if it lacks space.
+  Status WithReserve(const std::function<Status()>& change) const;
   // Reads the clock of the target's file system, in nanoseconds.
   Result<int64_t> Now() const;
 
@@ -45,6 +51,7 @@ class Checkpoints {
   // `root` and `state` must outlive the result.
   static Result<std::unique_ptr<Checkpoints>> Begin(const Node& root, const StateDirectory& state);
 
+  bool is_resumed() const { return !earlier_unsynced_.empty(); }
   // Returns whether an interrupted copy may have changed the file after its last sync.
   bool MayBeUnsynced(const Stat& target) const;
   bool HasChangedInThisRun(const Stat& target) const {
@@ -57,8 +64,9 @@ class Checkpoints {
   // The directory is on another file system than its parent, and needs its own sync.
   void NoteMountPoint(const Node& directory);
 
-  // Syncs the target and records that. It fails for good once a write was lost.
-  Status Save();
+  // Syncs the target and records that. It fails for good once a write was lost. Only the last
+  // one uses the reserve, which the workers would take.
+  Status Save(bool is_last = false);
   // Saves, and removes the record unless it is still needed. `has_visited_all` says whether every
   // file was checked. Returns whether it is removed.
   Result<bool> End(bool has_visited_all);

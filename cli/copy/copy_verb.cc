@@ -108,8 +108,10 @@ Result<ExitCode> RunCopyVerb(const CopyVerbOptions& options, const Console& cons
   const Result<Node> target = OpenOrCreateTarget(options, *source);
   if (!target) return Fail(PrefixWithPath(options.target, target.error()));
   CopyReport copied(console, options.json);
-  if (const Status whole = CheckIsOutsidePass(*source); !whole.ok())
+  if (const Status whole = CheckIsOutsidePass(*source); !whole.ok()) {
     copied.AddProblem(kMirrorStateName, whole);
+    order.deletes = false;
+  }
   if (!options.dry_run || !options.verifies)
     RETURN_IF_ERROR(PrefixWithPath(options.target, CopyTree(order, *source, *target, copied)));
   if (!options.verifies || copied.problems > 0) return Conclude(options, copied, nullptr, console);

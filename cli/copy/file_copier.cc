@@ -1,6 +1,7 @@
 #include "cli/copy/file_copier.h"
 
 #include <fcntl.h>
+#include <sys/xattr.h>
 
 #include <cstdio>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "cli/copy/file_data.h"
 #include "cli/copy/file_transfer.h"
 #include "cli/files/change_text.h"
+#include "common/mount_request.h"
 
 namespace cairn::copying {
 namespace {
@@ -57,7 +59,8 @@ void FileCopier::Copy(const Entry& entry) {
 
 void FileCopier::CopyFirstName(Entry entry, const Done& done) {
   const bool is_own = !entry.target || links_.Claim(entry.source, *entry.target);
-  const Result<bool> is_same = is_own ? HasSameContents(entry) : false;
+  const bool is_usable = is_own && !HasLostWrites(entry);
+  const Result<bool> is_same = is_usable ? HasSameContents(entry) : false;
   if (!is_same) return done(is_same.error());
   if (*is_same) return done(UpdateAttributes(entry));
   if (!walk_.order.writes) {
@@ -66,7 +69,7 @@ void FileCopier::CopyFirstName(Entry entry, const Done& done) {
     walk_.report.copied_bytes += DataBytesOf(entry.source);
     return done(OkStatus());
   }
-  if (!is_own) entry.is_distrusted = true;
+  if (!is_usable) entry.is_distrusted = true;
   if (const Status removed = RemoveDirectoryInTheWay(entry); !removed.ok()) return done(removed);
   S_ISREG(entry.source.st_mode) ? TransferFile(walk_, entry, done) : done(MakeSpecial(entry));
 }
@@ -108,6 +111,14 @@ bool FileCopier::NeedsFullCheck(const Entry& entry) const {
   if (!walk_.order.source_is_live) return false;
   return Nanoseconds(entry.source.st_ctim) >= Nanoseconds(entry.target->st_ctim) ||
          (walk_.checkpoints != nullptr && walk_.checkpoints->HasChangedInThisRun(*entry.target));
+}
+
+// Cairn marks such a file, and every sync fails until it is emptied or replaced.
+bool FileCopier::HasLostWrites(const Entry& entry) const {
+  if (!entry.target || !S_ISREG(entry.target->st_mode)) return false;
+  if (walk_.checkpoints == nullptr || !walk_.checkpoints->is_resumed()) return false;
+  const std::string path = entry.directory->target.ProcPath() + "/" + entry.name;
+  return ::lgetxattr(path.c_str(), kIncompleteAttribute, nullptr, 0) >= 0;
 }
 
 // Returns whether the older version has the size and time of the new one.
@@ -155,20 +166,23 @@ Status FileCopier::UpdateAttributes(const Entry& entry) {
   const bool may_be_unsynced =
       walk_.checkpoints != nullptr && walk_.checkpoints->MayBeUnsynced(*entry.target);
   const bool checks_all = NeedsFullCheck(entry) || may_be_unsynced || entry.change != nullptr;
-  if (has_same_status && !checks_all && (walk_.order.writes || walk_.order.source_is_live))
+  // Only a mirror knows that the copy was made with all extended attributes.
+  if (has_same_status && !checks_all && walk_.order.writes && !walk_.order.source_is_live)
     return OkStatus();
   ASSIGN_OR_RETURN(Node source, OpenAt(entry.directory->source.get(), entry.name, O_PATH));
   source.status = entry.source;  // The contents were compared at that version.
   ASSIGN_OR_RETURN(const Node target, OpenAt(entry.directory->target.get(), entry.name, O_PATH));
-  // The copy's new change time spares the next run this check.
-  const bool refreshes = walk_.order.source_is_live && MayChangeAttributes(target.status);
-  if (walk_.order.writes && (refreshes || !has_same_status)) {
+  const auto copy_attributes = [&]() -> Status {
     RETURN_IF_ERROR(CopyAttributes(source, target, preserved));
     return walk_.order.source_is_live ? CheckUnchanged(source, target) : OkStatus();
-  }
+  };
+  // The copy's new change time spares the next run the comparison of the bytes.
+  const bool refreshes =
+      checks_all && walk_.order.source_is_live && MayChangeAttributes(target.status);
+  if (walk_.order.writes && (refreshes || !has_same_status)) return copy_attributes();
   ASSIGN_OR_RETURN(const bool has_same_xattrs, HasSameXattrs(source, target, preserved));
   if (has_same_status && has_same_xattrs) return OkStatus();
-  if (walk_.order.writes) return CopyAttributes(source, target, preserved);
+  if (walk_.order.writes) return copy_attributes();
   walk_.report.AddDifference(entry.path(), CopyReport::Difference::kAttributes);
   return OkStatus();
 }

@@ -22,6 +22,7 @@ class FileCopier {
   void CopyFirstName(Entry entry, const Done& done);
   Status LinkTo(const HardLinks::First& first, const Entry& entry);
   bool NeedsFullCheck(const Entry& entry) const;
+  bool HasLostWrites(const Entry& entry) const;
   bool HidesChange(const Entry& entry) const;
   Result<bool> HasSameContents(const Entry& entry);
   Status UpdateAttributes(const Entry& entry);

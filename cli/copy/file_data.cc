@@ -136,6 +136,16 @@ Status CopyRange(const Node& source, const Node& target, Range range, bool overw
   return OkStatus();
 }
 
+Status CloneFile(const Node& source, const Node& target) {
+  for (off_t from = 0, to = 0; from < source.status.st_size;) {
+    const ssize_t length = ::copy_file_range(source.get(), &from, target.get(), &to,
+                                             static_cast<size_t>(source.status.st_size - from), 0);
+    RETURN_IF_ERROR(Check(length, "cannot clone"));
+    if (length == 0) return {ErrorCode::kIoError, "it was truncated while it was being read"};
+  }
+  return OkStatus();
+}
+
 Result<bool> HasSameRange(const Node& source, const Node& target, Range range,
                           const OnRange& on_range) {
   for (uint64_t at = range.begin; at < range.end; at += kTransferBytes) {

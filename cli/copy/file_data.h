@@ -18,6 +18,9 @@ using OnRange = std::function<Status(Range, uint64_t read_bytes)>;
 Status CopyRange(const Node& source, const Node& target, Range range, bool overwrites,
                  const OnRange& on_range);
 
+// Fills a new file on the same Cairn mount, which shares the blocks if it can.
+Status CloneFile(const Node& source, const Node& target);
+
 // Reads all bytes of both files, also those of holes, after dropping their cached pages.
 Result<bool> HasSameBytes(const Node& source, const Node& target, const OnRange& on_range);
 // The same for a range that both files have. It may read from the page cache.

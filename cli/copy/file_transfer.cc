@@ -93,22 +93,27 @@ class Transfer {
     ASSIGN_OR_RETURN(source_, OpenRegular(entry_.directory->source.get(), entry_.name, O_RDONLY));
     version_ = VersionOf(entry_.name, source_.status);
     ByteRanges all = ByteRanges().Complement(SizeOf(source_.status));
-    if (MayChangeInPlace()) {
-      std::optional<ByteRanges> changed = FindPatch();
-      // A new file would leave the other links behind.
-      if (changed || entry_.target->st_nlink > 1) {
-        is_patch_ = changed.has_value();
-        RETURN_IF_ERROR(OpenInPlace());
-        return changed.value_or(all);
-      }
+    if (walk_.order.clones && is_large()) {  // Only a new file can be a clone.
+      RETURN_IF_ERROR(Create());
+      RETURN_IF_ERROR(CloneFile(source_, target_));
+      return ByteRanges();
     }
     if (MayOverwrite()) {
-      is_patch_ = true;
-      RETURN_IF_ERROR(OpenInPlace());
+      RETURN_IF_ERROR(OpenInPlace(/*size=*/0));
       return all;
+    }
+    if (const std::optional<ByteRanges> patch = MayChangeInPlace() ? FindPatch() : std::nullopt) {
+      is_patch_ = true;
+      RETURN_IF_ERROR(OpenInPlace(source_.status.st_size));
+      return *patch;
     }
     if (const std::optional<ByteRanges> copied = ResumePartial())
       return copied->Complement(SizeOf(source_.status));
+    RETURN_IF_ERROR(Create());
+    return all;
+  }
+
+  Status Create() {
     const bool needs_temporary = entry_.target || is_large();
     const std::string name = needs_temporary ? NewTemporaryName() : entry_.name;
     // Nobody else can enter a new directory yet, so the file may start with its final mode.
@@ -117,7 +122,7 @@ class Transfer {
                                      mode | S_IRUSR | S_IWUSR));
     created_name_ = name;
     if (needs_temporary) temporary_name_ = name;
-    return all;
+    return OkStatus();
   }
 
   // A failed patch leaves a large file that is no version at all, and perhaps no space beside it.
@@ -150,7 +155,7 @@ class Transfer {
     const Stat& target = *entry_.target;
     const bool is_older =
         target.st_size == path->status.st_size && HasSameTime(path->status, target);
-    // Patching again completes an interrupted patch, but not an interrupted rewrite.
+    // Patching again completes an interrupted patch.
     const bool is_half_patched = Nanoseconds(target.st_ctim) >= changes.patched_since &&
                                  target.st_size == source_.status.st_size && target.st_nlink == 1;
     if (!is_older && !is_half_patched) return std::nullopt;
@@ -161,12 +166,11 @@ class Transfer {
     return changed ? std::optional(*std::move(changed)) : std::nullopt;
   }
 
-  Status OpenInPlace() {
+  Status OpenInPlace(off_t size) {
     ASSIGN_OR_RETURN(const Node path, OpenRegular(target_directory(), entry_.name, O_PATH));
     GrantOwner(path, S_IWUSR);
     ASSIGN_OR_RETURN(target_, Reopen(path, O_WRONLY));
-    return Check(::ftruncate(target_.get(), is_patch_ ? source_.status.st_size : 0),
-                 "cannot set the size");
+    return Check(::ftruncate(target_.get(), size), "cannot set the size");
   }
 
   std::optional<ByteRanges> ResumePartial() {

@@ -24,29 +24,27 @@ bool IsActiveTarget(const Node& directory) {
 }  // namespace
 
 Status CheckIsOutsidePass(const Node& source) {
+  // The nearest state counts, so a snapshot is judged by its own.
+  const std::optional<Node> root = FindAbove(source, [](const Node& directory) {
+    return OpenAt(directory.get(), kMirrorStateName, O_PATH).has_value();
+  });
   const auto has = [&](const char* name) {
-    return OpenBelow(source.get(), fmt::format("{}/{}", kMirrorStateName, name)).has_value();
+    return OpenBelow(root->get(), fmt::format("{}/{}", kMirrorStateName, name)).has_value();
   };
-  if (!has(kStagingName) && !has(kProgressName)) return OkStatus();
+  if (!root || (!has(kStagingName) && !has(kProgressName))) return OkStatus();
   return {ErrorCode::kNotEmpty,
           "the source is in the middle of a mirror's pass, so files may be missing: finish that "
           "pass, copy one of its snapshots, or run 'cairn mirror promote' on it"};
 }
 
 Status CheckIsOutsideTargets(const Node& directory) {
-  for (Result<Node> at = OpenAt(directory.get(), ".", O_PATH); at;) {
-    if (IsActiveTarget(*at)) {
-      return Status::Error(ErrorCode::kNotEmpty,
-                           "{} is the target of a mirror, whose next pass would remove this copy "
-                           "(promote it, or remove its {} if the mirror is gone)",
-                           QuotedPath(ReadLink(AT_FDCWD, at->ProcPath()).value_or("..")),
-                           kMirrorStateName);
-    }
-    Result<Node> parent = OpenAt(at->get(), "..", O_PATH);
-    if (parent && IdOf(parent->status) == IdOf(at->status)) break;
-    at = std::move(parent);
-  }
-  return OkStatus();
+  const std::optional<Node> target = FindAbove(directory, IsActiveTarget);
+  if (!target) return OkStatus();
+  return Status::Error(ErrorCode::kNotEmpty,
+                       "{} is the target of a mirror, whose next pass would remove this copy "
+                       "(promote it, or remove its {} if the mirror is gone)",
+                       QuotedPath(ReadLink(AT_FDCWD, target->ProcPath()).value_or("..")),
+                       kMirrorStateName);
 }
 
 }  // namespace cairn::copying

@@ -5,7 +5,7 @@
 
 namespace cairn::copying {
 
-// Fails if `source` is a mirror's target with an unfinished pass, which hides files.
+// Fails if `source` lies in a mirror's target with an unfinished pass, which hides files.
 Status CheckIsOutsidePass(const Node& source);
 
 // Fails if the directory or one above it is a mirror's target that is not promoted. Its next pass

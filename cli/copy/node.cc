@@ -140,14 +140,20 @@ Status RemoveTree(const Node& directory, const std::string& name) {
           "cannot remove: it has snapshots or new files (see 'cairn snapshot ls')"};
 }
 
-bool LiesIn(const Node& directory, FileId ancestor) {
-  Result<Node> at = OpenAt(directory.get(), ".", O_PATH);
-  while (at && IdOf(at->status) != ancestor) {
+std::optional<Node> FindAbove(const Node& directory,
+                              const std::function<bool(const Node&)>& matches) {
+  for (Result<Node> at = OpenAt(directory.get(), ".", O_PATH); at;) {
+    if (matches(*at)) return *std::move(at);
     Result<Node> parent = OpenAt(at->get(), "..", O_PATH);
-    if (parent && IdOf(parent->status) == IdOf(at->status)) return false;
+    if (parent && IdOf(parent->status) == IdOf(at->status)) break;
     at = std::move(parent);
   }
-  return at.has_value();
+  return std::nullopt;
+}
+
+bool LiesIn(const Node& directory, FileId ancestor) {
+  return FindAbove(directory, [&](const Node& at) { return IdOf(at.status) == ancestor; })
+      .has_value();
 }
 
 bool IsOnCairn(const Node& node) {

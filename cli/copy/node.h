@@ -66,6 +66,9 @@ void GrantOwner(const Node& node, mode_t permissions);
 void CopyOwner(const Node& directory, const Node& file);
 // Removes the entry with everything below it, but enters no other file system. It may be missing.
 Status RemoveTree(const Node& directory, const std::string& name);
+// Returns the directory or the nearest of its parents that matches, opened with O_PATH.
+std::optional<Node> FindAbove(const Node& directory,
+                              const std::function<bool(const Node&)>& matches);
 // Returns whether `ancestor` is the directory or one of its parents.
 bool LiesIn(const Node& directory, FileId ancestor);
 bool IsOnCairn(const Node& node);

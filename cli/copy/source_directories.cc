@@ -72,7 +72,8 @@ SourceDirectories::SourceDirectories(const Node& source_root, const Node& target
 }
 
 uint64_t SourceDirectories::NumberOf(const Stat& directory, const Stat& parent) {
-  return (directory.st_ino + 1) ^ (directory.st_dev == parent.st_dev ? 0 : kMountPointBit);
+  return ((directory.st_ino + 1) & ~kMountPointBit) |
+         (directory.st_dev == parent.st_dev ? 0 : kMountPointBit);
 }
 
 SourceDirectories::Origin SourceDirectories::Compare(const std::string& path,
@@ -80,7 +81,9 @@ SourceDirectories::Origin SourceDirectories::Compare(const std::string& path,
   const absl::MutexLock lock(&mu_);
   const auto found = records_.find(NameHash(path));
   if (found == records_.end()) return Origin::kUnknown;
-  return found->second == number ? Origin::kSame : Origin::kOther;
+  if (found->second == number) return Origin::kSame;
+  return (found->second & ~number & kMountPointBit) != 0 ? Origin::kMountedFileSystem
+                                                         : Origin::kOther;
 }
 
 void SourceDirectories::Note(const std::string& path, uint64_t number, bool replaces) {

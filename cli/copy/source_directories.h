@@ -21,7 +21,8 @@ DirectoryRecords ParseDirectoryRecords(std::string_view bytes);
 // Paths are relative to the roots. Thread-safe.
 class SourceDirectories {
  public:
-  enum class Origin { kUnknown, kSame, kOther };
+  // kMountedFileSystem: the copy is that of a mount point, and the directory is none.
+  enum class Origin { kUnknown, kSame, kOther, kMountedFileSystem };
 
   // Unless it `writes`, the record is only read.
   SourceDirectories(const Node& source_root, const Node& target_root, bool writes);

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 namespace cairn::copying {
@@ -28,8 +27,10 @@ bool IsUnusedLostAndFound(const Node& root, const std::string& name) {
 bool LooksUnmounted(const Directory& directory) {
   const Stat& source = directory.source.status;
   const Stat& target = directory.target.status;
-  return directory.names.empty() && directory.origin != SourceDirectories::Origin::kSame &&
-         !HasSameTime(source, target) && Nanoseconds(source.st_ctim) < Nanoseconds(target.st_ctim);
+  using enum SourceDirectories::Origin;
+  if (!directory.names.empty() || directory.origin == kSame) return false;
+  if (directory.origin == kMountedFileSystem) return true;
+  return !HasSameTime(source, target) && Nanoseconds(source.st_ctim) < Nanoseconds(target.st_ctim);
 }
 
 // A rename changes neither the files in a directory nor its modification time. It moves its change
@@ -117,6 +118,8 @@ Status TreeCopier::OpenTarget(const Entry& entry, Directory& directory) {
     RETURN_IF_ERROR(Check(::mkdirat(parent.get(), entry.name.c_str(), S_IRWXU), "cannot create"));
   }
   ASSIGN_OR_RETURN(directory.target, OpenAt(parent.get(), entry.name, O_PATH | O_DIRECTORY));
+  if (IdOf(directory.target.status) == IdOf(walk_.source_root.status))
+    return {ErrorCode::kLoop, "its copy would overwrite the source"};
   if (!walk_.order.writes) return OkStatus();
   GrantOwner(directory.target, S_IRWXU);
   if (directory.target.status.st_dev == parent.status.st_dev) return OkStatus();
@@ -132,15 +135,16 @@ Status TreeCopier::List(const DirectoryPtr& directory) {
     for (const auto& [name, change] : directory->change->children) directory->names.push_back(name);
   }
   if (directory->parent == nullptr) std::erase_if(directory->names, IsStateName);
+  if (walk_.order.source_is_live) std::erase_if(directory->names, IsTemporaryName);
   directory->is_complete = true;
   SourceDirectories* const record = walk_.order.directories;
   const std::string path = directory->PathOf("");
   if (record != nullptr && !directory->is_new) {
     directory->origin = record->Compare(path, NumberOf(*directory));
     // Change times do not say whether the target is older or newer than a snapshot.
+    using enum SourceDirectories::Origin;
     directory->is_replaced |=
-        directory->origin == SourceDirectories::Origin::kOther ||
-        (directory->origin == SourceDirectories::Origin::kUnknown && record->is_snapshot());
+        directory->origin == kUnknown ? record->is_snapshot() : directory->origin != kSame;
   }
   if (directory->visits_all && !directory->is_new) RETURN_IF_ERROR(HandleExtraNames(*directory));
   directory->is_distrusted |= directory->is_replaced;
@@ -212,13 +216,9 @@ Status TreeCopier::Visit(Entry& entry) {
     const auto found = directory.change->children.find(entry.name);
     if (found != directory.change->children.end()) entry.change = &found->second;
   }
-  const bool is_staged = entry.change != nullptr && !entry.change->staged_name.empty();
-  if (is_staged) Attach(entry);
-  if (is_staged || !directory.is_new) {
-    ASSIGN_OR_RETURN(entry.target, StatAt(directory.target.get(), entry.name));
-  }
-  entry.is_distrusted = directory.is_distrusted || (is_staged && order.changes.distrusts_staged) ||
-                        (order.distrusts && order.distrusts(entry.path(), entry.source));
+  entry.is_distrusted =
+      directory.is_distrusted || (order.distrusts && order.distrusts(entry.path(), entry.source));
+  RETURN_IF_ERROR(FindTarget(entry));
   if (S_ISDIR(entry.source.st_mode)) return Enter(entry);
   files_.Copy(entry);
   return OkStatus();
@@ -233,16 +233,25 @@ Status TreeCopier::VisitAbsent(const Entry& entry) {
   return OkStatus();
 }
 
-// If this fails, an interrupted pass has done it, or else the entry is copied.
-void TreeCopier::Attach(const Entry& entry) {
-  const int staging = walk_.order.changes.staging->get();
-  const char* staged = entry.change->staged_name.c_str();
-  const int directory = entry.directory->target.get();
-  if (entry.change->is_link) {
-    (void)::linkat(staging, staged, directory, entry.name.c_str(), 0);
-  } else if (::renameat(staging, staged, directory, entry.name.c_str()) == 0) {
-    ++walk_.report.moved_files;
+Status TreeCopier::FindTarget(Entry& entry) {
+  const CopyOrder& order = walk_.order;
+  const Node& directory = entry.directory->target;
+  const bool is_staged = entry.change != nullptr && !entry.change->staged_name.empty();
+  if (is_staged) {
+    walk_.report.moved_files +=
+        TakeStaged(*entry.change, *order.changes.staging, directory, entry.name);
+    entry.is_distrusted |= order.changes.distrusts_staged;
   }
+  if (entry.change != nullptr) entry.is_distrusted |= entry.change->replaces;
+  if (is_staged || !entry.directory->is_new) {
+    ASSIGN_OR_RETURN(entry.target, StatAt(directory.get(), entry.name));
+  }
+  if (entry.target || !order.recovers || !order.recovers(entry.source, directory, entry.name))
+    return OkStatus();
+  ++walk_.report.moved_files;
+  entry.is_distrusted = true;
+  ASSIGN_OR_RETURN(entry.target, StatAt(directory.get(), entry.name));
+  return OkStatus();
 }
 
 void TreeCopier::Leave(const Directory& directory) {

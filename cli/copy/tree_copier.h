@@ -31,7 +31,7 @@ class TreeCopier {
   void VisitNext(const DirectoryPtr& directory);
   Status Visit(Entry& entry);
   Status VisitAbsent(const Entry& entry);
-  void Attach(const Entry& entry);
+  Status FindTarget(Entry& entry);
   void Leave(const Directory& directory);
 
   Walk& walk_;

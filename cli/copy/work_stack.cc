@@ -1,7 +1,11 @@
 #include "cli/copy/work_stack.h"
 
+#include <algorithm>
+#include <system_error>
 #include <thread>
 #include <utility>
+
+#include "absl/synchronization/notification.h"
 
 namespace cairn::copying {
 
@@ -12,8 +16,21 @@ void WorkStack::Push(std::function<void()> task) {
 }
 
 void WorkStack::Run(int threads) {
+  absl::Notification started;
+  size_t wanted = SIZE_MAX;
   std::vector<std::jthread> others;
-  for (int i = 1; i < threads; ++i) others.emplace_back([this] { Work(); });
+  try {
+    while (std::cmp_less(others.size() + 1, threads)) {
+      others.emplace_back([&, number = others.size()] {
+        started.WaitForNotification();
+        if (number < wanted) Work();
+      });
+    }
+  } catch (const std::system_error&) {
+    wanted = others.size() / 4;  // The limit may be on memory, which the tasks need too.
+  }
+  started.Notify();
+  others.resize(std::min(others.size(), wanted));
   Work();
 }
 

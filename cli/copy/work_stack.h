@@ -13,6 +13,7 @@ class WorkStack {
  public:
   void Push(std::function<void()> task);
   // Returns when no task is left, including those that the tasks push or that their destructors do.
+  // It uses fewer threads if the process reaches a limit.
   void Run(int threads);
 
  private:

@@ -17,9 +17,10 @@ namespace {
 
 // A backup command's snapshot has no time in its name.
 bool HasTarget(const Mirror& mirror) {
-  return std::ranges::any_of(mirror.status.snapshots(), [&](const v1::SnapshotInfo& snapshot) {
-    return snapshot.name() != "mirror-" + mirror.name();
-  });
+  return mirror.status.has_backup_time() ||
+         std::ranges::any_of(mirror.status.snapshots(), [&](const v1::SnapshotInfo& snapshot) {
+           return snapshot.name() != "mirror-" + mirror.name();
+         });
 }
 
 Status LostMark(const Mirror& mirror) {

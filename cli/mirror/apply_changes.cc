@@ -11,6 +11,7 @@
 #include "cli/copy/copy_run.h"
 #include "cli/copy/work_stack.h"
 #include "cli/files/change_text.h"
+#include "cli/mirror/staging.h"
 #include "common/hash.h"
 
 namespace cairn::mirroring {
@@ -97,6 +98,7 @@ Status Detach(const ChangePlan& plan, int jobs, MirrorTarget& target, copying::C
 Status Attach(const ChangePlan& plan, copying::CopyOrder order, const Node& older,
               const Node& newer, MirrorTarget& target, copying::CopyReport& report) {
   ASSIGN_OR_RETURN(const Node staging, target.OpenStaging());
+  PlaceStagedFiles(plan.root, target.root(), staging, order.tuning.jobs, report);
   order.changes.root = &plan.root;
   order.changes.older_snapshot = &older;
   order.changes.staging = &staging;
@@ -115,7 +117,7 @@ Result<v1::SnapshotInfo> KeepPresentState(const MirrorTarget& target, const std:
 
 Status RollBack(const v1::SnapshotInfo& earlier, const v1::SnapshotInfo& present,
                 const copying::CopyTuning& tuning, MirrorTarget& target,
-                copying::CopyReport& report) {
+                copying::CopyReport& report, bool clones) {
   const CairnDirectory& directory = *target.cairn();
   ASSIGN_OR_RETURN(const Node wanted, directory.OpenSnapshot(earlier));
   ASSIGN_OR_RETURN(const Node current, directory.OpenSnapshot(present));
@@ -124,6 +126,7 @@ Status RollBack(const v1::SnapshotInfo& earlier, const v1::SnapshotInfo& present
   const std::set<uint64_t> linked = FindChangedLinkedFiles(diff.differences, wanted);
   const ChangePlan plan = PlanChanges(diff.differences, RandomBits());
   copying::CopyOrder order = SnapshotCopyOrder(tuning);
+  order.clones = clones;
   order.changes.visits_all = !linked.empty() || !diff.is_complete;
   order.distrusts = [&](const std::string&, const copying::Stat& source) {
     return !diff.is_complete || linked.contains(source.st_ino);

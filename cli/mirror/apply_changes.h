@@ -24,9 +24,11 @@ Status Attach(const ChangePlan& plan, copying::CopyOrder order, const Node& olde
 // Keeps the present state of a Cairn target as a snapshot, and returns that.
 Result<v1::SnapshotInfo> KeepPresentState(const MirrorTarget& target, const std::string& occasion,
                                           copying::CopyReport& report);
-// Returns a Cairn target from `present`, its newest snapshot, to an earlier one of its own.
+// Returns a Cairn target from `present`, its newest snapshot, to an earlier one of its own. If it
+// `clones`, large files need no space, but a pass in the other direction then has to copy them
+// whole.
 Status RollBack(const v1::SnapshotInfo& earlier, const v1::SnapshotInfo& present,
                 const copying::CopyTuning& tuning, MirrorTarget& target,
-                copying::CopyReport& report);
+                copying::CopyReport& report, bool clones = false);
 
 }  // namespace cairn::mirroring

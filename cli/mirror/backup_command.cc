@@ -14,7 +14,7 @@ namespace cairn::mirroring {
 namespace {
 
 // The command inherits the lock on its snapshot, so it counts even if this process was killed.
-Status ReleaseLeftovers(const Mirror& mirror) {
+Status ReleaseLeftovers(const Mirror& mirror, const Console& console) {
   for (const v1::SnapshotInfo& snapshot : mirror.status.snapshots()) {
     if (snapshot.name() != "mirror-" + mirror.name()) {
       return Status::Error(ErrorCode::kInvalidArgument,
@@ -25,6 +25,8 @@ Status ReleaseLeftovers(const Mirror& mirror) {
     if (root && ::flock(root->get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
       return Status::Error(ErrorCode::kInUse, "mirror {} is already running", mirror.name());
     RETURN_IF_ERROR(mirror.source.Release(mirror.name(), snapshot.id()));
+    console.err << "cairn: removed the snapshot of an unfinished pass, which now fails if it is "
+                   "still running on another mount\n";
   }
   return OkStatus();
 }
@@ -46,7 +48,7 @@ Result<int> RunInSnapshot(const Mirror& mirror, const v1::SnapshotInfo& snapshot
 
 Result<ExitCode> RunBackupCommand(const Mirror& mirror, const std::vector<std::string>& words,
                                   const Console& console) {
-  RETURN_IF_ERROR(ReleaseLeftovers(mirror));
+  RETURN_IF_ERROR(ReleaseLeftovers(mirror, console));
   ASSIGN_OR_RETURN(const v1::SnapshotInfo snapshot, mirror.source.TakeFor(mirror.name(), ""));
   const Result<int> code = RunInSnapshot(mirror, snapshot, words);
   Status recorded;

@@ -1,5 +1,7 @@
 #include "cli/mirror/change_plan.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -29,9 +31,39 @@ std::string ParentOf(const std::string& path) {
   return path.substr(0, slash == std::string::npos ? 0 : slash);
 }
 
+bool MarkStagedPaths(copying::Change& change) {
+  change.holds_staged = !change.staged_name.empty();
+  for (auto& [name, child] : change.children) change.holds_staged |= MarkStagedPaths(child);
+  return change.holds_staged;
+}
+
+// Takes the paths out of `removed` where a new file or directory has taken an old one's place.
+void KeepReplaced(const std::vector<v1::Difference>& differences, std::set<std::string>& removed,
+                  copying::Change& root) {
+  std::set<std::string> leaving;                // Directories that take their entries along.
+  std::set<std::pair<std::string, bool>> gone;  // With whether it is a directory.
+  std::set<std::pair<std::string, bool>> created;
+  for (const v1::Difference& each : differences) {
+    const bool is_directory = S_ISDIR(each.mode());
+    if (is_directory && each.kind() == v1::CHANGE_REMOVED) leaving.insert(each.path());
+    if (is_directory && each.kind() == v1::CHANGE_RENAMED) leaving.insert(each.other_path());
+    if (!each.other_path().empty()) continue;
+    if (each.kind() == v1::CHANGE_REMOVED) gone.emplace(each.path(), is_directory);
+    if (each.kind() == v1::CHANGE_CREATED) created.emplace(each.path(), is_directory);
+  }
+  for (const auto& [path, is_directory] : gone) {  // A directory comes before its entries.
+    std::string above = ParentOf(path);
+    while (!above.empty() && !leaving.contains(above)) above = ParentOf(above);
+    if (!above.empty() || !created.contains({path, is_directory})) continue;
+    leaving.erase(path);
+    if (removed.erase(path) > 0 && !is_directory) ChangeAt(root, path).replaces = true;
+  }
+}
+
 }  // namespace
 
-ChangePlan PlanChanges(const std::vector<v1::Difference>& differences, uint64_t pass) {
+ChangePlan PlanChanges(const std::vector<v1::Difference>& differences, uint64_t pass,
+                       bool keeps_replaced) {
   ChangePlan plan;
   std::map<std::string, std::string> kept;
   std::set<std::string> removed;
@@ -42,6 +74,7 @@ ChangePlan PlanChanges(const std::vector<v1::Difference>& differences, uint64_t 
     }
     copying::Change& change = ChangeAt(plan.root, each.path());
     const std::string& older_path = each.other_path();
+    change.is_new |= each.kind() == v1::CHANGE_CREATED;
     if (older_path.empty() || !MayDetach(older_path)) continue;
     change.older_path = older_path;
     change.has_new_contents |= each.kind() == v1::CHANGE_MODIFIED;
@@ -54,6 +87,8 @@ ChangePlan PlanChanges(const std::vector<v1::Difference>& differences, uint64_t 
       plan.detached.push_back({older_path, change.staged_name});
     }
   }
+  MarkStagedPaths(plan.root);
+  if (keeps_replaced) KeepReplaced(differences, removed, plan.root);
   for (const auto& [staged_name, path] : kept) plan.kept.push_back({path, staged_name});
   for (const std::string& path : removed) {
     if (!removed.contains(ParentOf(path))) plan.detached.push_back({path, ""});

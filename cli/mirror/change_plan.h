@@ -24,8 +24,10 @@ struct ChangePlan {
   copying::Change root;        // Paths are those of the newer snapshot.
 };
 
-// `pass` keeps the staged names apart from those of an earlier plan.
-ChangePlan PlanChanges(const std::vector<v1::Difference>& differences, uint64_t pass);
+// `pass` keeps the staged names apart from those of an earlier plan. If it `keeps_replaced`, a file
+// is not removed while the new one of the same name is still to be copied.
+ChangePlan PlanChanges(const std::vector<v1::Difference>& differences, uint64_t pass,
+                       bool keeps_replaced = false);
 
 struct ModifiedFile {
   std::string older_path;

@@ -1,4 +1,6 @@
 // A pass that copies a snapshot to a directory. README.md has its steps.
+#include <fcntl.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -11,6 +13,7 @@
 #include "cli/mirror/apply_changes.h"
 #include "cli/mirror/child_command.h"
 #include "cli/mirror/passes.h"
+#include "cli/mirror/staging.h"
 #include "cli/mirror/target_changes.h"
 #include "common/shown_inode.h"
 
@@ -30,7 +33,12 @@ class Failures {
   void Add(const copying::Stat* source) {
     const absl::MutexLock lock(&mu_);
     is_unknown_ |= source == nullptr || inodes_.size() == kMaxDistrustedInodes;
+    has_directory_ |= source == nullptr || S_ISDIR(source->st_mode);
     if (!is_unknown_) inodes_.insert(LiveInodeOf(*source));
+  }
+  bool has_directory() const {
+    const absl::MutexLock lock(&mu_);
+    return has_directory_;
   }
   void MoveTo(TargetState& state) {
     const absl::MutexLock lock(&mu_);
@@ -39,9 +47,10 @@ class Failures {
   }
 
  private:
-  absl::Mutex mu_;
+  mutable absl::Mutex mu_;
   std::set<uint64_t> inodes_ ABSL_GUARDED_BY(mu_);
   bool is_unknown_ ABSL_GUARDED_BY(mu_) = false;
+  bool has_directory_ ABSL_GUARDED_BY(mu_) = false;
 };
 
 // Copies one snapshot to a locked target.
@@ -85,8 +94,10 @@ class Pass {
 
  private:
   Result<ExitCode> Run(const v1::SnapshotInfo& snapshot, const Node& newer) {
+    ASSIGN_OR_RETURN(staging_, target_.OpenStaging());
+    ASSIGN_OR_RETURN(left_in_staging_, ListStagedFiles(staging_));
     RETURN_IF_ERROR(Copy(snapshot, newer));
-    RETURN_IF_ERROR(target_.ClearStaging());
+    RETURN_IF_ERROR(CleanUpStaging());
     std::string failure;
     if (report_.problems > 0) {
       failure = CountText(report_.problems, "path") + " could not be copied";
@@ -96,6 +107,10 @@ class Pass {
     state_.base = std::exchange(state_.pass, 0);
     failures_.MoveTo(state_);
     RETURN_IF_ERROR(target_.SaveState(state_));
+    // A snapshot that the command takes must have the state of a finished pass.
+    if (failure.empty()) {
+      ASSIGN_OR_RETURN(failure, RunThenCommand(snapshot));
+    }
     v1::MirrorReport outcome;
     failure.empty() ? outcome.set_completed(snapshot.id()) : outcome.set_error(failure);
     RETURN_IF_ERROR(mirror_.source.Report(mirror_.name(), outcome));
@@ -119,7 +134,8 @@ class Pass {
           MakeOrder(), {newer, target_.root(), &target_.state_directory()}, "copying", report_));
     }
     if (!state_.is_detached) DistrustSharedFiles(diff);
-    const ChangePlan plan = PlanChanges(std::exchange(diff.differences, {}), snapshot.id());
+    const ChangePlan plan = PlanChanges(std::exchange(diff.differences, {}), snapshot.id(),
+                                        /*keeps_replaced=*/target_.cairn() == nullptr);
     if (!state_.is_detached) {
       RETURN_IF_ERROR(Detach(plan, options_.tuning.jobs, target_, report_));
       // An old file that is left may pass for the new one of that name.
@@ -155,6 +171,11 @@ class Pass {
       };
       order.changes.distrusts_staged = true;  // It may come from a directory that has failed.
     }
+    order.recovers = [this](const copying::Stat& source, const Node& to, const std::string& name) {
+      const auto found = left_in_staging_.find(LiveInodeOf(source));
+      return found != left_in_staging_.end() &&
+             ::renameat(staging_.get(), found->second.c_str(), to.get(), name.c_str()) == 0;
+    };
     order.changes.visits_all = visits_all_ || state_.distrusts_all;
     // Only on Cairn would the final comparison notice that somebody else has written to the file.
     if (is_resumed_ && target_.cairn() != nullptr)
@@ -180,13 +201,31 @@ class Pass {
     state_.published = snapshot.id();
     state_.published_copy = *copy;
     state_.published_time = snapshot.time().seconds();
-    if (!options_.then_command.empty()) {
-      ASSIGN_OR_RETURN(const int code, RunChild({{"/bin/sh", "-c", options_.then_command},
-                                                 {"CAIRN_MIRROR_SNAPSHOT=" + snapshot.name(),
-                                                  "CAIRN_MIRROR_TARGET=" + target_.path()}}));
-      if (code != 0) return fmt::format("the command of --then exited with code {}", code);
-    }
     return std::string();
+  }
+
+  Result<std::string> RunThenCommand(const v1::SnapshotInfo& snapshot) const {
+    if (options_.then_command.empty()) return std::string();
+    ASSIGN_OR_RETURN(const int code, RunChild({{"/bin/sh", "-c", options_.then_command},
+                                               {"CAIRN_MIRROR_SNAPSHOT=" + snapshot.name(),
+                                                "CAIRN_MIRROR_TARGET=" + target_.path()}}));
+    return code == 0 ? "" : fmt::format("the command of --then exited with code {}", code);
+  }
+
+  // What belongs in a directory that has failed waits for a later pass.
+  Status CleanUpStaging() {
+    if (failures_.has_directory()) {
+      RETURN_IF_ERROR(target_.WithPath(RemoveStagedLinks(staging_)));
+      ASSIGN_OR_RETURN(const auto left, ListStagedFiles(staging_));
+      if (!left.empty()) {
+        report_.Say(
+            fmt::format("{} in {}/{}/{} for a later pass",
+                        CountText(left.size(), "renamed entry waits", "renamed entries wait"),
+                        target_.path(), copying::kMirrorStateName, kStagingName));
+        return OkStatus();
+      }
+    }
+    return target_.ClearStaging();
   }
 
   Status ReleaseAllButBase() const {
@@ -224,6 +263,8 @@ class Pass {
   const Console& console_;
   copying::CopyReport report_;
   Failures failures_;
+  Node staging_;
+  std::map<uint64_t, std::string> left_in_staging_;  // By earlier passes.
   bool is_resumed_ = false;
   bool visits_all_ = false;
 };
@@ -251,6 +292,9 @@ Result<ExitCode> RunPass(const Mirror& mirror, const PassOptions& options, const
                    CheckTargetIsUnchanged(mirror.source, state, target, options.rolls_back,
                                           options.tuning, report));
   RETURN_IF_ERROR(NoteWhatIsGivenUp(options.tuning.preserved, target, state));
+  // The target's own history may be what has filled it. A complete pass reports a failure.
+  if (!state.is_clean() && state.published_copy != 0)
+    (void)target.Prune(state, options.retention).ok();
   ASSIGN_OR_RETURN(const auto unfinished, mirror.source.FindSnapshot(state.pass));
   if (unfinished) {
     Result<ExitCode> resumed = Pass(mirror, options, target, state, console).Resume(*unfinished);

@@ -27,8 +27,8 @@ struct Suspect {
 // Collects the files whose size and time are those of no file of the source. Thread-safe.
 class Screening {
  public:
-  Screening(const Node& target, const std::vector<Node>& sources, int64_t kept_until)
-      : target_(target), sources_(sources), kept_until_(kept_until) {}
+  Screening(const Node& target, const std::vector<Node>& sources, int64_t since)
+      : target_(target), sources_(sources), since_(since) {}
 
   void AddFile(Suspect file) {
     tasks_.Push([this, file = std::move(file)] {
@@ -60,7 +60,7 @@ class Screening {
 
  private:
   void Screen(const Suspect& file, const Stat& copy) {
-    if (copy.st_ctim.tv_sec < kept_until_) return;
+    if (copy.st_ctim.tv_sec < since_) return;
     if (copying::IsTemporaryName(std::filesystem::path(file.path).filename())) return;
     for (const Node& root : sources_) {
       const Result<Node> original = copying::OpenBelow(root.get(), file.path);
@@ -74,7 +74,7 @@ class Screening {
 
   const Node& target_;
   const std::vector<Node>& sources_;
-  const int64_t kept_until_;
+  const int64_t since_;
   copying::WorkStack tasks_;
   absl::Mutex mu_;
   std::vector<Suspect> suspects_ ABSL_GUARDED_BY(mu_);
@@ -138,7 +138,9 @@ Result<std::vector<std::string>> FindForeignFiles(const CairnDirectory& source,
                                                   int jobs) {
   ASSIGN_OR_RETURN(const std::vector<Node> sources, OpenSources(source, state));
   ASSIGN_OR_RETURN(const int64_t kept_until, KeptUntil(*target.cairn()));
-  Screening screening(target.root(), sources, kept_until);
+  // What is older than the last pass was examined before it began.
+  const int64_t began = state.pass_began_nanoseconds / 1'000'000'000;
+  Screening screening(target.root(), sources, std::max(kept_until, began));
   Node published;
   if (recent) {
     ASSIGN_OR_RETURN(published, target.cairn()->OpenSnapshot(recent->published));

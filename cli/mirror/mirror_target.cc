@@ -1,6 +1,7 @@
 #include "cli/mirror/mirror_target.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -52,6 +53,7 @@ Status MirrorTarget::Lock() {
   auto locked = copying::StateDirectory::Lock(root_, copying::kMirrorStateName);
   if (!locked) return WithPath(locked.error());
   state_directory_ = *std::move(locked);
+  state_directory_.Reserve();
   if (!cairn_) return OkStatus();
   Result<Node> marker =
       copying::OpenAt(state_directory_.node().get(), kMarkerName, O_RDONLY | O_CREAT);
@@ -84,15 +86,24 @@ Status MirrorTarget::SaveState(TargetState state) const {
   // The first pass gives the root its owner.
   state_directory_.FollowOwner(root_);
   if (cairn_) copying::CopyOwner(state_directory_.node(), marker_);
-  return PrefixWithPath(
-      fmt::format("{}/{}", path_, copying::kMirrorStateName),
-      copying::SaveFileAt(state_directory_.node(), kStateFileName, FormatTargetState(state)));
+  const auto save = [&] {
+    return copying::SaveFileAt(state_directory_.node(), kStateFileName, FormatTargetState(state));
+  };
+  Status saved = state_directory_.WithReserve(save);
+  if (saved.code() == ErrorCode::kNoSpace && !state.distrusted.empty()) {
+    state.distrusted.clear();
+    state.distrusts_all = true;
+    saved = state_directory_.WithReserve(save);
+  }
+  return PrefixWithPath(fmt::format("{}/{}", path_, copying::kMirrorStateName), saved);
 }
 
 Result<Node> MirrorTarget::OpenStaging() const {
   const int state = state_directory_.node().get();
-  if (::mkdirat(state, kStagingName, S_IRWXU) != 0 && errno != EEXIST)
-    return Fail(WithPath(Status::FromErrno(errno, "cannot create the staging directory")));
+  RETURN_IF_ERROR(WithPath(state_directory_.WithReserve([&] {
+    if (::mkdirat(state, kStagingName, S_IRWXU) == 0 || errno == EEXIST) return OkStatus();
+    return Status::FromErrno(errno, "cannot create the staging directory");
+  })));
   Result<Node> staging = copying::OpenAt(state, kStagingName, O_RDONLY | O_DIRECTORY);
   if (!staging) return Fail(WithPath(PrefixWithPath(kStagingName, staging.error())));
   copying::CopyOwner(state_directory_.node(), *staging);
@@ -117,7 +128,9 @@ Status MirrorTarget::Prune(const TargetState& state, const v1::SnapshotSchedule&
   if (!cairn_) return OkStatus();
   ASSIGN_OR_RETURN(std::vector<v1::SnapshotInfo> snapshots, cairn_->ListSnapshots());
   std::erase_if(snapshots, [&](const v1::SnapshotInfo& snapshot) {
-    return !snapshot.name().starts_with("mirror-" + state.mirror + "-") ||
+    const std::string pattern =
+        "mirror-" + state.mirror + "-[0-9][0-9][0-9][0-9]-[01][0-9]-[0-3][0-9]_*";
+    return ::fnmatch(pattern.c_str(), snapshot.name().c_str(), 0) != 0 ||
            !snapshot.mirror().empty();
   });
   std::ranges::reverse(snapshots);

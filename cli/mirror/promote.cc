@@ -1,9 +1,13 @@
 // Failover: makes a target usable without its source.
+#include <fcntl.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include <thread>
+#include <utility>
 
+#include "cli/copy/walk.h"
 #include "cli/files/change_text.h"
 #include "cli/mirror/apply_changes.h"
 #include "cli/mirror/passes.h"
@@ -13,7 +17,7 @@
 namespace cairn::mirroring {
 namespace {
 
-constexpr int kAttemptsWhenFull = 6;
+constexpr int kAttemptsWhenFull = 7;
 constexpr std::chrono::seconds kTimeToFreeSpace(10);
 
 Status NoTarget(const MirrorTarget& target) {
@@ -63,16 +67,24 @@ Status RemoveKeptSnapshots(const v1::SnapshotInfo& published, const CairnDirecto
   return OkStatus();
 }
 
-// If the unfinished pass has filled the cluster, the snapshots of its files must go too. Each
-// attempt removes more of those files, and their space is freed in the background.
-Status UndoPass(const v1::SnapshotInfo& published, const PromoteOptions& options,
+// If the unfinished pass has filled the cluster, the snapshots of its files may have to go too.
+// Each further attempt removes more of those files, and their space is freed in the background.
+Status UndoPass(const v1::SnapshotInfo& published, TargetState state, const PromoteOptions& options,
                 MirrorTarget& target, const Console& console) {
   for (int attempt = 1;; ++attempt) {
     copying::CopyReport report(console, options.json);
     ASSIGN_OR_RETURN(const v1::SnapshotInfo present, KeepPresentState(target, "promote", report));
-    Status undone = RollBack(published, present, options.tuning, target, report);
+    // If this is interrupted, no pass may continue from what it had done.
+    if (!state.is_clean() && !std::exchange(state.was_changed, true))
+      RETURN_IF_ERROR(target.SaveState(state));
+    Status undone =
+        RollBack(published, present, options.tuning, target, report, /*clones=*/attempt > 1);
     if (undone.ok()) return undone;
     if (!report.lacks_space && !copying::IsLackOfSpace(undone)) return undone;
+    if (attempt == 1) {
+      report.Say("trying again with clones, which need less space");
+      continue;
+    }
     if (!options.force || attempt == kAttemptsWhenFull) {
       return Status::Error(undone.code(), "{}: free some space, and try again{}", undone.message(),
                            options.force ? ""
@@ -92,12 +104,7 @@ Result<bool> ReturnToPublished(const PromoteOptions& options, TargetState& state
   if (IsOnWayBack(state) && !options.force) return false;
   ASSIGN_OR_RETURN(const auto published, target.cairn()->FindSnapshot(state.published_copy));
   if (!published) return false;
-  if (!state.is_clean()) {  // If this is interrupted, no pass may continue from what it had done.
-    TargetState undoing = state;
-    undoing.was_changed = true;
-    RETURN_IF_ERROR(target.SaveState(undoing));
-  }
-  RETURN_IF_ERROR(UndoPass(*published, options, target, console));
+  RETURN_IF_ERROR(UndoPass(*published, state, options, target, console));
   if (!state.is_clean()) console.err << "cairn: a later pass was incomplete, and is undone\n";
   if (IsOnWayBack(state)) state.published_time = published->time().seconds();
   return true;
@@ -118,6 +125,24 @@ Status RevealStagedFiles(MirrorTarget& target, const Console& console) {
                              CountText(names.size(), "file or directory", "files or directories"),
                              QuotedPath(target.path() + "/" + name));
   return OkStatus();
+}
+
+// A whole copy gets its times after its last write, so the two differ.
+void ListUnfinishedFiles(const Node& directory, const std::string& path, const Console& console) {
+  for (const std::string& name :
+       copying::ListNames(directory).value_or(std::vector<std::string>())) {
+    const Result<Node> entry = copying::OpenAt(directory.get(), name, O_PATH);
+    if (!entry || name == copying::kMirrorStateName) continue;
+    const copying::Stat& status = entry->status;
+    const std::string below = fmt::format("{}/{}", path, name);
+    if (S_ISDIR(status.st_mode)) {
+      ListUnfinishedFiles(*entry, below, console);
+    } else if (copying::IsTemporaryName(name)) {
+      (void)::unlinkat(directory.get(), name.c_str(), 0);
+    } else if (copying::Nanoseconds(status.st_mtim) == copying::Nanoseconds(status.st_ctim)) {
+      console.err << "cairn: " << QuotedPath(below) << " may be partly written\n";
+    }
+  }
 }
 
 void PrintPromotion(const PromoteOptions& options, const TargetState& state,
@@ -148,6 +173,8 @@ Result<ExitCode> PromoteTarget(const PromoteOptions& options, const Console& con
     ASSIGN_OR_RETURN(const bool is_consistent, ReturnToPublished(options, state, target, console));
     if (!is_consistent && !options.force) return Fail(RefuseInconsistent(state, target));
     if (!is_consistent) RETURN_IF_ERROR(RevealStagedFiles(target, console));
+    if (!is_consistent && !state.was_changed)
+      ListUnfinishedFiles(target.root(), target.path(), console);
     RETURN_IF_ERROR(target.ClearStaging());
     RETURN_IF_ERROR(copying::RemoveTree(target.state_directory().node(), copying::kProgressName));
     state.base = is_consistent ? state.published : 0;

@@ -144,6 +144,8 @@ cairn_cluster_test(mirror_slow full 3 SCALES SCRIPT mirror CASES
   a_full_cluster_blocks_neither_later_passes_nor_the_failover
   a_dead_mirror_shows_in_health_df_and_metrics)
 cairn_cluster_test(mirror ci 3 SCALES)
+cairn_cluster_test(mirror_target_slow full 2 SCRIPT mirror_target CASES
+  a_cluster_that_its_history_or_a_patch_has_filled_recovers)
 cairn_cluster_test(mirror_target ci 2)
 cairn_cluster_test(second_site ci 1)
 

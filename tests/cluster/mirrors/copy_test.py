@@ -185,6 +185,34 @@ def a_file_system_without_extended_attributes_is_copied():
         assert_equal(source, target)
 
 
+def a_later_run_adds_what_an_earlier_copy_lacks():
+    with local_trees() as (source, target):
+        make_awkward_tree(source)
+        run("rsync", "-aH", f"{source}/", target)
+        assert "attributes plain" in cairn("copy", "-n", source, target).stdout
+        assert result_of("copy", source, target)["copied_files"] == 0
+        assert_equal(source, target)
+
+
+def a_copy_into_the_parent_leaves_the_source_alone():
+    with local_trees() as (source, _):
+        (source / "source").mkdir()
+        for directory in (source, source / "source"):
+            (directory / "zz").write_text(str(directory))
+        fails(7, "would overwrite the source", "copy", source, source.parent)
+        assert (source / "zz").read_text() == (source.parent / "zz").read_text() == str(source)
+
+
+def a_copy_works_within_limits_on_threads_and_memory():
+    for limit in ("--nproc=20", f"--as={500 * MIB}"):
+        with local_trees() as (source, target), open(binaries() / "cairn", "rb") as program:
+            for number in range(200):
+                (source / str(number)).write_text("text")
+            run("setpriv", "--reuid=2077", "prlimit", limit, f"/proc/self/fd/{program.fileno()}",
+                "copy", source, target, "--without", "owners", pass_fds=[program.fileno()])
+            assert len(os.listdir(target)) == 200
+
+
 def a_killed_copy_continues_inside_a_large_file():
     with local_trees() as (source, target):
         (source / "large").write_bytes(os.urandom(48 * MIB))
@@ -217,6 +245,7 @@ def nothing_is_deleted_for_an_empty_unmounted_or_unreadable_source():
         for _ in range(2):
             fails(7, "a file system may be missing", "copy", source, target, "--delete")
             cairn("copy", source, target)
+            (source / "disk").chmod(0o755)
         with mounted("tmpfs", source):
             fails(6, "the source is empty", "copy", source, target, "--delete")
         run("chown", "-R", ADA, target)
@@ -338,6 +367,9 @@ if __name__ == "__main__":
          a_directory_that_was_always_empty_is_emptied_in_the_target,
          snapshots_are_copied_in_any_order, users_copy_into_a_shared_directory,
          a_file_system_without_extended_attributes_is_copied,
+         a_later_run_adds_what_an_earlier_copy_lacks,
+         a_copy_works_within_limits_on_threads_and_memory,
+         a_copy_into_the_parent_leaves_the_source_alone,
          a_renamed_directory_hides_no_change, a_killed_copy_continues_inside_a_large_file,
          files_that_an_interrupted_copy_has_not_synced_are_compared,
          nothing_is_deleted_for_an_empty_unmounted_or_unreadable_source,

@@ -2,11 +2,11 @@
 
 import os
 
-from harness import binaries, cluster, main, run, wait_until
+from harness import binaries, cluster, main, mount_image, run, wait_until
 from mirrors.copy_test import SMALL, mounted
-from mirrors.mirror_test import Mirror, kept_before, snapshots_of
+from mirrors.mirror_test import Mirror, kept_before, snapshots_of, two_sites
 from mirrors.trees import (ADA, MIB, assert_described, assert_equal, cairn, describe, fails,
-                           overwrite, overwrite_unnoticed, result_of)
+                           keeping_times, overwrite, overwrite_unnoticed, result_of)
 
 
 def interrupt_a_pass(mirror):
@@ -183,6 +183,130 @@ def a_file_system_below_the_directory_is_named_and_left_out():
                 assert "volume/file" not in result.stdout, result
 
 
+def a_full_target_keeps_what_was_only_renamed():
+    with cluster(**SMALL) as c, mounted("tmpfs", c.root / "disk", "-o", "nr_inodes=40") as disk:
+        mirror = Mirror(c.mount / "data", disk)
+        (mirror.source / "photos").mkdir()
+        (mirror.source / "photos/one").write_text("photo")
+        mirror.run()
+        (mirror.source / "z/2026").mkdir(parents=True)
+        (mirror.source / "photos").rename(mirror.source / "z/2026/photos")
+        for number in range(50):
+            (mirror.source / str(number)).touch()
+        assert cairn("mirror", "run", *mirror.words, "-j1", check=False).returncode != 0
+        assert (disk / "z/2026/photos/one").exists()
+
+        for number in range(50):
+            (mirror.source / str(number)).unlink()
+        run("mount", "-o", "remount,nr_inodes=100", disk)
+        mirror.run()
+        run("mount", "-o", "remount,nr_inodes=20", disk)
+        deep = mirror.source.joinpath(*"abcdefghijklmnopqrst")
+        deep.mkdir(parents=True)
+        (mirror.source / "z").rename(deep / "z")
+        for _ in range(2):
+            assert cairn("mirror", "run", *mirror.words, check=False).returncode != 0
+            assert [path.read_text() for path in disk.rglob("one")] == ["photo"]
+        (deep / "z").rename(mirror.source / "y")
+        run("rm", "-r", mirror.source / "a")
+        run("mount", "-o", "remount,nr_inodes=100", disk)
+        assert mirror.run()["copied_files"] == 0
+        assert_equal(mirror.source, disk)
+
+
+def a_plain_target_keeps_the_old_version_until_the_new_one_is_whole():
+    with cluster(**SMALL) as c:
+        for name in ("replaced", "in a new directory", "linked"):
+            mirror = Mirror(c.mount / name, c.root / name)
+            file, old = mirror.source / "below/file", os.urandom(3 * MIB)
+            file.parent.mkdir()
+            file.write_bytes(old)
+            if name == "linked":
+                os.link(file, file.with_name("link"))
+            mirror.run()
+            with keeping_times(file):
+                if name != "linked":
+                    run("rm", "-r", file if name == "replaced" else file.parent)
+                file.parent.mkdir(exist_ok=True)
+                file.write_bytes(os.urandom(3 * MIB))
+            below = mirror.target / "below"
+            with mirror.running("--limit", "1k"):
+                wait_until(lambda at=below: any(at.glob(".cairn-copy.*")), 60, "half a pass")
+            assert (below / "file").read_bytes() == old
+            fails(7, "in the middle", "copy", below, c.root / f"{name}-restored")
+            assert not any((c.root / f"{name}-restored").glob(".cairn-copy.*"))
+            mirror.run()
+            assert_equal(mirror.source, mirror.target)
+
+
+def a_history_that_then_has_made_can_be_promoted():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.root / "plain")
+        mirror.run("--then", f'cp -a "$CAIRN_MIRROR_TARGET" {c.root}/history')
+        assert result_of("mirror", "promote", c.root / "history")["consistent"]
+
+
+def a_disk_that_is_full_to_the_last_block_takes_the_next_pass():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.root / "disk")
+        run("mkfs.ext4", "-q", "-m0", "-N2000", c.root / "image", "4M")
+        mirror.target.mkdir()
+        mount_image(c.root / "image", mirror.target)
+        try:
+            (mirror.target / "lost+found").rmdir()
+            (mirror.source / "junk").mkdir()
+            (mirror.source / "thesis").write_text("text")
+            mirror.run()
+            for number in range(1000):
+                (mirror.source / f"junk/{number}").write_bytes(os.urandom(4000))
+            for _ in range(3):
+                assert cairn("mirror", "run", *mirror.words, check=False).returncode != 0
+                run("dd", "if=/dev/zero", f"of={mirror.target}/junk/rest", "bs=1k", check=False)
+            run("rm", "-r", mirror.source / "junk")
+            mirror.run()
+            assert_equal(mirror.source, mirror.target)
+        finally:
+            run("umount", mirror.target)
+
+
+def a_target_at_its_quota_takes_the_next_pass():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        (mirror.source / "junk").mkdir()
+        (mirror.source / "thesis").write_text("text")
+        mirror.run()
+        c.cairn("quota", "set", "--path", "/copy", "--bytes", "2M")
+        for number in range(600):
+            (mirror.source / f"junk/{number}").write_bytes(os.urandom(4000))
+        for _ in range(3):
+            assert cairn("mirror", "run", *mirror.words, check=False).returncode != 0
+        run("rm", "-r", mirror.source / "junk")
+        mirror.run()
+        assert_equal(mirror.source, mirror.target)
+        assert other_snapshots_of(mirror.target) == []
+
+
+def a_cluster_that_its_history_or_a_patch_has_filled_recovers():
+    def rewrite_and_run(*options, size=100 * MIB):
+        overwrite(mirror.source / "image", 0, os.urandom(size))
+        return cairn("mirror", "run", *mirror.words, *options, check=False, timeout=300).returncode
+
+    with two_sites() as (first, second):
+        second.give_disks(400)
+        mirror = Mirror(first.mount / "data", second.mount / "copy")
+        (mirror.source / "image").touch()
+        while rewrite_and_run("--keep", "500s") == 0:
+            pass
+        wait_until(lambda: rewrite_and_run("--keep", "1s") == 0, 200, "the history to be pruned")
+        with open(mirror.source / "image", "ab") as image:  # No second copy fits any more.
+            image.write(os.urandom(50 * MIB))
+        wait_until(lambda: rewrite_and_run("--keep", "1s", size=0) == 0, 200, "a larger image")
+        arrived = describe(mirror.source)
+        assert rewrite_and_run(size=150 * MIB) != 0
+        assert "with clones" in cairn("mirror", "promote", mirror.target, timeout=300).stderr
+        assert_described(arrived, mirror.target)
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -200,4 +324,9 @@ if __name__ == "__main__":
          a_whole_copy_outlasts_repeated_failures_to_replace_it,
          a_target_is_mirrored_onward_only_between_passes, nothing_is_copied_into_a_target,
          a_file_system_below_the_directory_is_named_and_left_out,
+         a_full_target_keeps_what_was_only_renamed, a_history_that_then_has_made_can_be_promoted,
+         a_plain_target_keeps_the_old_version_until_the_new_one_is_whole,
+         a_disk_that_is_full_to_the_last_block_takes_the_next_pass,
+         a_target_at_its_quota_takes_the_next_pass,
+         a_cluster_that_its_history_or_a_patch_has_filled_recovers,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)

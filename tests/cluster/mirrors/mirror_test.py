@@ -1,6 +1,7 @@
 """`cairn mirror` with a target directory (docs/operations/mirrors.md)."""
 
 import contextlib
+import fcntl
 import json
 import os
 import random
@@ -133,8 +134,10 @@ def random_changes_arrive_although_mounts_and_leaders_are_killed():
         run("umount", "-l", site.mount)
         for session in site.status()["sessions"]:
             site.cairn("session", "evict", session["session"], check=False)
-        wait_until(lambda: not site.status()["sessions"], 60, "the mount's locks to be released")
         site.up()
+        for lock in site.mount.glob("copy/.cairn-mirror/lock"):  # An eviction releases it later.
+            with open(lock, "r+b") as file:
+                fcntl.lockf(file, fcntl.LOCK_EX)
 
     def kill_leader(site):
         site.kill("meta", "leader")
@@ -203,6 +206,9 @@ def wrong_targets_are_refused():
         mirror.refuses(6, "check that it is mounted")
         assert os.listdir(mirror.target) == [] and os.listdir(mirror.source) == ["slow"]
         assert "check that it is mounted" in mirror.status()["error"]
+        for name in snapshots_of(mirror.source):
+            cairn("snapshot", "rm", mirror.source, name, "--force")
+        mirror.refuses(6, "check that it is mounted")
 
 
 def a_changed_cairn_target_stops_the_pass():
@@ -334,10 +340,14 @@ def no_file_of_a_plain_target_is_silently_missing():
         (mirror.source / "slow").write_bytes(os.urandom(MIB))
         with mirror.running("--limit", "1k", "-j1"):
             wait_until((mirror.target / "slow").exists, 60, "half a pass")
-        fails(7, "in the middle of a mirror's pass", "copy", mirror.target, c.root / "restored")
-        cairn("mirror", "promote", mirror.target, "--force")
-        cairn("copy", mirror.target, c.root / "restored")
-        assert [path.read_text() for path in c.root.glob("restored/renamed-*/*")] == ["text"]
+        restored = c.root / "restored"
+        restored.mkdir()
+        (restored / "mine").touch()
+        fails(7, "in the middle of a mirror's pass", "copy", mirror.target, restored, "--delete")
+        assert (restored / "mine").exists()
+        assert "slow may be partly" in cairn("mirror", "promote", mirror.target, "--force").stderr
+        cairn("copy", mirror.target, restored)
+        assert (restored / "zz").read_text() == "text"
 
 
 def what_was_given_up_arrives_once_it_is_wanted():
@@ -371,7 +381,6 @@ def a_full_cluster_blocks_neither_later_passes_nor_the_failover():
         arrived = describe(mirror.source)
         (mirror.source / "kept").unlink()
         overfill()
-        fails(1, "--force removes", "mirror", "promote", mirror.target, timeout=300)
         cairn("mirror", "promote", mirror.target, "--force", timeout=300)
         assert_described(arrived, mirror.target)
 
@@ -511,7 +520,7 @@ def failover_undoes_half_a_pass_and_the_way_back_moves_only_changes():
         add_rows(old / "db", 10)
         with there.running("--limit", "200k", "-j1"):
             wait_until(lambda: (new / "db").stat().st_size > 12 * MIB, 60, "half a pass")
-        assert not (new / "level").exists() and not (new / "zz").exists()
+        assert not (new / "level").exists() and (new / "zz").exists()
         unsent = describe(old)
         cairn("sync", first.mount)
         first.cairn("dev", "down")
