@@ -145,7 +145,8 @@ Result<std::vector<std::string>> FindForeignFiles(const CairnDirectory& source,
   if (recent) {
     ASSIGN_OR_RETURN(published, target.cairn()->OpenSnapshot(recent->published));
     for (const v1::Difference& each : recent->differences) {
-      if (each.kind() == v1::CHANGE_CREATED || each.kind() == v1::CHANGE_MODIFIED)
+      const bool is_new_file = each.kind() == v1::CHANGE_CREATED && each.other_path().empty();
+      if (is_new_file || each.kind() == v1::CHANGE_MODIFIED)
         screening.AddFile({each.path(), each.other_path()});
     }
   } else {
