@@ -28,10 +28,10 @@ bool HasStableInodes(const Node& root) {
   return info.f_type != MSDOS_SUPER_MAGIC && info.f_type != EXFAT_SUPER_MAGIC;
 }
 
-// $HOME may be another user's under sudo.
+// $HOME may be another user's under sudo. No other thread runs yet.
 Result<Node> OpenCacheDirectory() {
-  const char* chosen = std::getenv("XDG_CACHE_HOME");
-  const passwd* user = ::getpwuid(::geteuid());
+  const char* chosen = std::getenv("XDG_CACHE_HOME");  // NOLINT(concurrency-mt-unsafe)
+  const passwd* user = ::getpwuid(::geteuid());        // NOLINT(concurrency-mt-unsafe)
   std::filesystem::path path;
   if (chosen != nullptr && *chosen == '/') {
     path = chosen;

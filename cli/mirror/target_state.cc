@@ -39,7 +39,7 @@ std::string FormatTargetState(const TargetState& state) {
 
 Result<TargetState> ParseTargetState(std::string_view text) try {
   const nlohmann::json document = nlohmann::json::parse(text);
-  if (document.at("version") != kTargetStateVersion)
+  if (document.at("version").get<int>() != kTargetStateVersion)
     return Fail(ErrorCode::kNotSupported, "it was written by a newer release");
   TargetState state;
   VisitFields(state, [&](const char* key, auto& value) { document.at(key).get_to(value); });
