@@ -154,6 +154,11 @@ std::set<std::string> NamesGivenUp(const Preserved& preserved) {
 
 bool HasSameTime(const Stat& source, const Stat& target) {
   const timespec& exact = source.st_mtim;
+  // The limits of 32-bit times, ext4 and XFS.
+  constexpr std::array<int64_t, 3> kLatestSeconds{INT32_MAX, 15'032'385'535, 16'299'260'424};
+  const int64_t stored = target.st_mtim.tv_sec;
+  if (stored == INT32_MIN && exact.tv_sec < stored) return true;
+  if (exact.tv_sec > stored && std::ranges::count(kLatestSeconds, stored) > 0) return true;
   const auto is_truncated_to = [&](int64_t unit) {
     return target.st_mtim.tv_nsec == exact.tv_nsec - exact.tv_nsec % unit;
   };

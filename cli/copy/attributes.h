@@ -22,7 +22,7 @@ std::vector<std::string> PreservedNames();
 Preserved PreservedWithout(const std::vector<std::string>& names);
 std::set<std::string> NamesGivenUp(const Preserved& preserved);
 
-// The target's file system may have truncated the time.
+// The target's file system may have truncated the time, or clamped it to its range.
 bool HasSameTime(const Stat& source, const Stat& target);
 // Compares what stat(2) shows.
 bool HasSameStatus(const Stat& source, const Stat& target, const Preserved& preserved);

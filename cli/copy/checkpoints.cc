@@ -43,7 +43,8 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
   ASSIGN_OR_RETURN(const auto named, StatAt(state.directory_.get(), kLockName));
   if (is_locked && named && IdOf(*named) == IdOf(state.lock_.status)) return state;
   return Fail(ErrorCode::kInUse,
-              "another process is copying into this directory, or its host has failed and its lock "
+              "another process is copying into or out of this directory, or its host has failed "
+              "and its lock "
               "has not yet expired");
 }
 

@@ -108,6 +108,7 @@ Result<ExitCode> RunCopyVerb(const CopyVerbOptions& options, const Console& cons
   const Result<Node> target = OpenOrCreateTarget(options, *source);
   if (!target) return Fail(PrefixWithPath(options.target, target.error()));
   CopyReport copied(console, options.json);
+  const Node hold = HoldOffPasses(*source);
   if (const Status whole = CheckIsOutsidePass(*source); !whole.ok()) {
     copied.AddProblem(kMirrorStateName, whole);
     order.deletes = false;

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
 #include <utility>
 
@@ -98,11 +99,16 @@ class Transfer {
       RETURN_IF_ERROR(CloneFile(source_, target_));
       return ByteRanges();
     }
-    if (MayOverwrite()) {
+    if (MayOverwrite() && IsDispensable()) {
       RETURN_IF_ERROR(OpenInPlace(/*size=*/0));
       return all;
     }
-    if (const std::optional<ByteRanges> patch = MayChangeInPlace() ? FindPatch() : std::nullopt) {
+    std::optional<ByteRanges> patch = MayChangeInPlace() ? FindPatch() : std::nullopt;
+    if (!patch && MayOverwrite() && !Fits(0)) patch = all;
+    if (patch) {
+      // A patch that fills the disk would leave neither version.
+      if (!Fits(AllocatedBytes(*entry_.target)) && !IsOnCairn(entry_.directory->target))
+        return Fail(Status::FromErrno(ENOSPC, "cannot write"));
       is_patch_ = true;
       RETURN_IF_ERROR(OpenInPlace(source_.status.st_size));
       return *patch;
@@ -125,16 +131,23 @@ class Transfer {
     return OkStatus();
   }
 
-  // A failed patch leaves a large file that is no version at all, and perhaps no space beside it.
-  // Its last change was a write, whereas a whole copy got its times afterwards. A Cairn target has
-  // the whole copy in a snapshot.
+  bool Fits(uint64_t reused_bytes) const {
+    const uint64_t needed = std::min(AllocatedBytes(source_.status), SizeOf(source_.status));
+    return needed <= reused_bytes ||
+           needed - reused_bytes <= AvailableBytes(entry_.directory->target);
+  }
+
+  // A mirror may lack the space for a second copy of a large file.
   bool MayOverwrite() const {
-    if (walk_.order.source_is_live || !entry_.is_distrusted || !is_large() || !entry_.target)
-      return false;
-    const Stat& old = *entry_.target;
-    return S_ISREG(old.st_mode) && old.st_nlink == 1 &&
-           (Nanoseconds(old.st_mtim) == Nanoseconds(old.st_ctim) ||
-            IsOnCairn(entry_.directory->target));
+    return !walk_.order.source_is_live && entry_.is_distrusted && is_large() && entry_.target &&
+           S_ISREG(entry_.target->st_mode) && entry_.target->st_nlink == 1;
+  }
+
+  // A failed patch leaves no version at all. Its last change was a write, whereas a whole copy got
+  // its times afterwards. A Cairn target has the whole copy in a snapshot.
+  bool IsDispensable() const {
+    return Nanoseconds(entry_.target->st_mtim) == Nanoseconds(entry_.target->st_ctim) ||
+           IsOnCairn(entry_.directory->target);
   }
 
   // More links than the source has would belong to somebody else, such as `cp -al`.
@@ -241,13 +254,26 @@ class Transfer {
   Status status_ ABSL_GUARDED_BY(mu_);
 };
 
-}  // namespace
-
-void TransferFile(Walk& walk, const Entry& entry, std::function<void(const Status&)> done) {
+void Start(Walk& walk, const Entry& entry, std::function<void(const Status&)> done) {
   const auto transfer = std::make_shared<Transfer>(walk, entry, std::move(done));
   const uint64_t workers = transfer->Begin();
   for (uint64_t i = 1; i < workers; ++i) walk.tasks.Push([transfer] { transfer->Work(false); });
   if (workers > 0) transfer->Work(true);
+}
+
+}  // namespace
+
+void TransferFile(Walk& walk, const Entry& entry, std::function<void(const Status&)> done) {
+  const uint64_t bytes = AllocatedBytes(entry.source);
+  const bool is_patch = entry.change != nullptr && !entry.change->older_path.empty();
+  if (!entry.target || is_patch || bytes < kLargeFileBytes)
+    return Start(walk, entry, std::move(done));
+  walk.space.Acquire(entry.directory->target, bytes, [&walk, entry, bytes, done] {
+    Start(walk, entry, [&walk, bytes, done](const Status& status) {
+      walk.space.Release(bytes);
+      done(status);
+    });
+  });
 }
 
 }  // namespace cairn::copying

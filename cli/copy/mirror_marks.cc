@@ -11,30 +11,62 @@
 namespace cairn::copying {
 namespace {
 
-// A state that the caller cannot read may be a promoted one.
-bool IsActiveTarget(const Node& directory) {
-  const Result<Node> state = OpenAt(directory.get(), kMirrorStateName, O_PATH | O_DIRECTORY);
-  if (!state) return false;
+// Returns a value without keys if the caller cannot read the state.
+nlohmann::json LoadState(const Node& root) {
+  const Result<Node> state = OpenAt(root.get(), kMirrorStateName, O_PATH | O_DIRECTORY);
+  if (!state) return {};
   const auto text = LoadFileAt(*state, kStateFileName).value_or(std::nullopt);
-  const auto document = nlohmann::json::parse(text.value_or(""), nullptr, false);
-  const auto promoted = document.find("promoted_time");
-  return promoted != document.end() && *promoted == 0;
+  return nlohmann::json::parse(text.value_or(""), nullptr, false);
+}
+
+nlohmann::json ValueOf(const nlohmann::json& state, const char* key) {
+  return state.contains(key) ? state[key] : nlohmann::json();
+}
+
+bool IsActiveTarget(const Node& directory) {
+  return ValueOf(LoadState(directory), "promoted_time") == 0;
+}
+
+// The nearest state counts, so a snapshot is judged by its own.
+std::optional<Node> FindTargetRoot(const Node& source) {
+  return FindAbove(source, [](const Node& directory) {
+    return OpenAt(directory.get(), kMirrorStateName, O_PATH).has_value();
+  });
 }
 
 }  // namespace
 
 Status CheckIsOutsidePass(const Node& source) {
-  // The nearest state counts, so a snapshot is judged by its own.
-  const std::optional<Node> root = FindAbove(source, [](const Node& directory) {
-    return OpenAt(directory.get(), kMirrorStateName, O_PATH).has_value();
-  });
+  const std::optional<Node> root = FindTargetRoot(source);
+  if (!root) return OkStatus();
   const auto has = [&](const char* name) {
     return OpenBelow(root->get(), fmt::format("{}/{}", kMirrorStateName, name)).has_value();
   };
-  if (!root || (!has(kStagingName) && !has(kProgressName))) return OkStatus();
+  if (has(kStagingName) || has(kProgressName)) {
+    return {ErrorCode::kNotEmpty,
+            "the source is in the middle of a mirror's pass, so files may be missing: finish that "
+            "pass, copy one of its snapshots, or run 'cairn mirror promote' on it"};
+  }
+  const nlohmann::json state = LoadState(*root);
+  if (ValueOf(state, "promoted_time") != 0 || ValueOf(state, "pass") != 0 ||
+      ValueOf(state, "base") == ValueOf(state, "published")) {
+    return OkStatus();
+  }
   return {ErrorCode::kNotEmpty,
-          "the source is in the middle of a mirror's pass, so files may be missing: finish that "
-          "pass, copy one of its snapshots, or run 'cairn mirror promote' on it"};
+          "the source is a mirror's target whose last pass has failed, so files may be missing, "
+          "old or partial: copy one of its snapshots, or run 'cairn mirror promote' on it"};
+}
+
+Node HoldOffPasses(const Node& source) {
+  const std::optional<Node> root = IsOnCairn(source) ? std::nullopt : FindTargetRoot(source);
+  if (!root) return {};
+  const Result<Node> state = OpenAt(root->get(), kMirrorStateName, O_PATH | O_DIRECTORY);
+  if (!state) return {};
+  Result<Node> lock = OpenAt(state->get(), kLockName, O_RDONLY | O_NONBLOCK);
+  struct flock whole{};
+  whole.l_type = F_RDLCK;
+  if (!lock || ::fcntl(lock->get(), F_OFD_SETLK, &whole) != 0) return {};
+  return *std::move(lock);
 }
 
 Status CheckIsOutsideTargets(const Node& directory) {

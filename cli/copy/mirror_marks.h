@@ -5,8 +5,12 @@
 
 namespace cairn::copying {
 
-// Fails if `source` lies in a mirror's target with an unfinished pass, which hides files.
+// Fails if `source` lies in a mirror's target whose last pass is unfinished or has failed.
 Status CheckIsOutsidePass(const Node& source);
+
+// If `source` lies in a target without snapshots, no pass starts there while the result is open. It
+// would replace the only copy by a half-restored one.
+Node HoldOffPasses(const Node& source);
 
 // Fails if the directory or one above it is a mirror's target that is not promoted. Its next pass
 // would remove what is written there.

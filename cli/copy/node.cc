@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
 #include <algorithm>
@@ -162,6 +163,12 @@ bool IsOnCairn(const Node& node) {
   return std::ranges::any_of(ListMounts(), [&](const MountEntry& mount) {
     return mount.device == device && mount.type == kCairnMountType;
   });
+}
+
+uint64_t AvailableBytes(const Node& node) {
+  struct statvfs space{};
+  if (::fstatvfs(node.get(), &space) != 0 || space.f_blocks == 0) return UINT64_MAX;
+  return (::geteuid() == 0 ? space.f_bfree : space.f_bavail) * space.f_frsize;
 }
 
 Status CheckResponds(const Node& directory) {

@@ -27,8 +27,11 @@ inline FileId IdOf(const Stat& status) {
 inline uint64_t SizeOf(const Stat& status) {
   return static_cast<uint64_t>(status.st_size);
 }
+inline uint64_t AllocatedBytes(const Stat& status) {
+  return static_cast<uint64_t>(status.st_blocks) * 512;
+}
 inline bool IsSparse(const Stat& status) {
-  return status.st_blocks * 512 < status.st_size;
+  return AllocatedBytes(status) < SizeOf(status);
 }
 int64_t Nanoseconds(const timespec& time);
 
@@ -72,6 +75,8 @@ std::optional<Node> FindAbove(const Node& directory,
 // Returns whether `ancestor` is the directory or one of its parents.
 bool LiesIn(const Node& directory, FileId ancestor);
 bool IsOnCairn(const Node& node);
+// Returns UINT64_MAX if the file system does not say.
+uint64_t AvailableBytes(const Node& node);
 // Fails if the file system no longer answers, or the directory has gone.
 Status CheckResponds(const Node& directory);
 

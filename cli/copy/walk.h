@@ -11,6 +11,7 @@
 #include "cli/copy/checkpoints.h"
 #include "cli/copy/copy_order.h"
 #include "cli/copy/copy_report.h"
+#include "cli/copy/space_budget.h"
 #include "cli/copy/work_stack.h"
 #include "common/clock.h"
 
@@ -73,6 +74,7 @@ class Walk {
   CopyReport& report;
   Checkpoints* const checkpoints;
   WorkStack tasks;
+  SpaceBudget space{tasks};
 
  private:
   std::atomic<bool> is_stopped_ = false;

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 
@@ -32,7 +33,7 @@ Status ReleaseLeftovers(const Mirror& mirror, const Console& console) {
 }
 
 Result<int> RunInSnapshot(const Mirror& mirror, const v1::SnapshotInfo& snapshot,
-                          std::vector<std::string> words) {
+                          int64_t requested_seconds, std::vector<std::string> words) {
   ASSIGN_OR_RETURN(const Node root, mirror.source.OpenSnapshot(snapshot));
   RETURN_IF_ERROR(copying::CheckIsOutsidePass(root));
   (void)::flock(root.get(), LOCK_EX | LOCK_NB);
@@ -41,7 +42,12 @@ Result<int> RunInSnapshot(const Mirror& mirror, const v1::SnapshotInfo& snapshot
   // A relative program is the caller's, and not one in the snapshot.
   if (words[0].find('/') != std::string::npos)
     words[0] = std::filesystem::absolute(words[0], error);
-  return RunChild({std::move(words), {"PWD=" + path, "CAIRN_MIRROR_SNAPSHOT=" + path}, root.get()});
+  // Whatever the snapshot lacks has a later time, also on a host whose clock is a little behind.
+  const int64_t time = std::min<int64_t>(requested_seconds, snapshot.time().seconds()) - 1;
+  return RunChild(
+      {std::move(words),
+       {"PWD=" + path, "CAIRN_MIRROR_SNAPSHOT=" + path, fmt::format("CAIRN_MIRROR_TIME={}", time)},
+       root.get()});
 }
 
 }  // namespace
@@ -49,8 +55,9 @@ Result<int> RunInSnapshot(const Mirror& mirror, const v1::SnapshotInfo& snapshot
 Result<ExitCode> RunBackupCommand(const Mirror& mirror, const std::vector<std::string>& words,
                                   const Console& console) {
   RETURN_IF_ERROR(ReleaseLeftovers(mirror, console));
+  const int64_t now = SystemClock().WallNow().seconds;
   ASSIGN_OR_RETURN(const v1::SnapshotInfo snapshot, mirror.source.TakeFor(mirror.name(), ""));
-  const Result<int> code = RunInSnapshot(mirror, snapshot, words);
+  const Result<int> code = RunInSnapshot(mirror, snapshot, now, words);
   Status recorded;
   if (code && *code == 0) {
     v1::MirrorReport report;

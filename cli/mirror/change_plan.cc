@@ -114,6 +114,17 @@ std::map<uint64_t, ModifiedFile> FindModifiedFiles(const std::vector<v1::Differe
   return files;
 }
 
+size_t CountLostPaths(const std::vector<v1::Difference>& differences) {
+  std::set<std::string> lost;
+  for (const v1::Difference& each : differences) {
+    if (each.kind() == v1::CHANGE_REMOVED && !IsStatePath(each.path())) lost.insert(each.path());
+  }
+  for (const v1::Difference& each : differences) {
+    if (each.kind() != v1::CHANGE_REMOVED) lost.erase(each.path());
+  }
+  return lost.size();
+}
+
 copying::Change TouchedPaths(const std::vector<v1::Difference>& differences) {
   copying::Change root;
   for (const v1::Difference& each : differences) {

@@ -36,6 +36,9 @@ struct ModifiedFile {
 // Returns the files whose contents have changed, by inode.
 std::map<uint64_t, ModifiedFile> FindModifiedFiles(const std::vector<v1::Difference>& differences);
 
+// Returns how many paths of the older snapshot are removed, and not taken by another entry.
+size_t CountLostPaths(const std::vector<v1::Difference>& differences);
+
 // Returns the paths on either side of the differences, without those of the state.
 copying::Change TouchedPaths(const std::vector<v1::Difference>& differences);
 

@@ -78,9 +78,7 @@ class Pass {
     ASSIGN_OR_RETURN(const v1::SnapshotInfo snapshot,
                      mirror_.source.TakeFor(mirror_.name(), TimeForName()));
     ASSIGN_OR_RETURN(const Node newer, mirror_.source.OpenSnapshot(snapshot));
-    Status allowed = copying::CheckIsOutsidePass(newer);
-    if (allowed.ok()) allowed = CheckSourceIsNotEmpty(options_.tuning, newer, target_.root());
-    if (!allowed.ok()) {
+    if (const Status allowed = CheckSource(snapshot, newer); !allowed.ok()) {
       (void)ReleaseAllButBase().ok();
       return Fail(allowed);
     }
@@ -88,11 +86,33 @@ class Pass {
     state_.pass = snapshot.id();
     state_.pass_began_nanoseconds = now - kTargetClockMarginNanoseconds;
     state_.is_detached = false;
+    state_.source_was_empty = false;
     RETURN_IF_ERROR(target_.SaveState(state_));
     return Run(snapshot, newer);
   }
 
  private:
+  // A source that has lost its files must not take the copy with it while it is being restored.
+  Status CheckSource(const v1::SnapshotInfo& snapshot, const Node& newer) {
+    RETURN_IF_ERROR(copying::CheckIsOutsidePass(newer));
+    if (options_.tuning.allows_empty) return OkStatus();
+    Status has_files = CheckSourceIsNotEmpty(options_.tuning, newer, target_.root());
+    if (has_files.code() == ErrorCode::kNotEmpty && !std::exchange(state_.source_was_empty, true))
+      RETURN_IF_ERROR(target_.SaveState(state_));
+    RETURN_IF_ERROR(has_files);
+    ASSIGN_OR_RETURN(const auto copy, copying::StatAt(newer.get(), copying::kCopyStateName));
+    if (state_.base == 0 || (!copy && !state_.source_was_empty)) return OkStatus();
+    ASSIGN_OR_RETURN(const auto base, mirror_.source.FindSnapshot(state_.base));
+    if (base) {
+      ASSIGN_OR_RETURN(const Diff diff, mirror_.source.FetchDiff(*base, &snapshot));
+      if (CountLostPaths(diff.differences) == 0) return OkStatus();
+    }
+    return Status::Error(ErrorCode::kNotEmpty,
+                         "the source {}, and may still lack files that the target has: finish "
+                         "restoring it, or let --allow-empty remove them",
+                         copy ? "has an unfinished 'cairn copy'" : "was empty");
+  }
+
   Result<ExitCode> Run(const v1::SnapshotInfo& snapshot, const Node& newer) {
     ASSIGN_OR_RETURN(staging_, target_.OpenStaging());
     ASSIGN_OR_RETURN(left_in_staging_, ListStagedFiles(staging_));

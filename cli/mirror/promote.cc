@@ -11,6 +11,7 @@
 #include "cli/files/change_text.h"
 #include "cli/mirror/apply_changes.h"
 #include "cli/mirror/passes.h"
+#include "cli/mirror/target_changes.h"
 #include "cli/output/quantities.h"
 #include "common/units.h"
 
@@ -104,6 +105,12 @@ Result<bool> ReturnToPublished(const PromoteOptions& options, TargetState& state
   if (IsOnWayBack(state) && !options.force) return false;
   ASSIGN_OR_RETURN(const auto published, target.cairn()->FindSnapshot(state.published_copy));
   if (!published) return false;
+  copying::CopyReport report(console, options.json);
+  ASSIGN_OR_RETURN(const size_t changes, ListChangesOfOthers(state, target, report));
+  if (changes > 0) {
+    report.Say("undoing " + CountText(changes, "change") +
+               " that somebody has made since the last pass: recover that work from the snapshot");
+  }
   RETURN_IF_ERROR(UndoPass(*published, state, options, target, console));
   if (!state.is_clean()) console.err << "cairn: a later pass was incomplete, and is undone\n";
   if (IsOnWayBack(state)) state.published_time = published->time().seconds();

@@ -74,14 +74,21 @@ Result<TargetChanges> FindTargetChanges(const TargetState& state, const MirrorTa
   return changes;
 }
 
-Status RefuseChanged(const TargetState& state, const TargetChanges& changes,
-                     const MirrorTarget& target, copying::CopyReport& report) {
+// Returns their number.
+size_t ListChanges(const TargetState& state, const TargetChanges& changes,
+                   copying::CopyReport& report) {
   const size_t count = state.was_changed ? 0 : changes.differences.size();
   for (size_t i = 0; i < std::min(count, kMaxListedChanges); ++i) {
     const v1::Difference& each = changes.differences[i];
     report.Say(
         fmt::format("{} in the target: {}", ChangeKindName(each.kind()), QuotedPath(each.path())));
   }
+  return count;
+}
+
+Status RefuseChanged(const TargetState& state, const TargetChanges& changes,
+                     const MirrorTarget& target, copying::CopyReport& report) {
+  const size_t count = ListChanges(state, changes, report);
   const std::string what =
       count > 0 ? "has " + CountText(count, "change") + " since the last pass"
                 : "was changed during a pass, partly promoted, or restored from a snapshot";
@@ -164,6 +171,12 @@ Result<bool> IsChangedByOthers(const TargetState& state, const MirrorTarget& tar
   if (target.cairn() == nullptr) return false;
   ASSIGN_OR_RETURN(const TargetChanges changes, FindTargetChanges(state, target));
   return state.was_changed || !changes.differences.empty();
+}
+
+Result<size_t> ListChangesOfOthers(const TargetState& state, const MirrorTarget& target,
+                                   copying::CopyReport& report) {
+  ASSIGN_OR_RETURN(const TargetChanges changes, FindTargetChanges(state, target));
+  return ListChanges(state, changes, report);
 }
 
 Status CompareNewCopy(const Node& source, uint64_t copy_id, const TargetState& state,

@@ -18,6 +18,9 @@ Result<bool> CheckTargetIsUnchanged(const CairnDirectory& source, TargetState& s
                                     const copying::CopyTuning& tuning, copying::CopyReport& report);
 
 Result<bool> IsChangedByOthers(const TargetState& state, const MirrorTarget& target);
+// Prints the first of those changes, and returns their number. REQUIRES: the target is on Cairn.
+Result<size_t> ListChangesOfOthers(const TargetState& state, const MirrorTarget& target,
+                                   copying::CopyReport& report);
 
 // Compares the target's new snapshot `copy_id` with the source's wherever it differs from the
 // published one: names, attributes, and the blocks written in place. The differences were made

@@ -24,6 +24,7 @@ void VisitFields(State& state, const Visit& visit) {
   visit("published_copy", state.published_copy);
   visit("published_time", state.published_time);
   visit("was_changed", state.was_changed);
+  visit("source_was_empty", state.source_was_empty);
   visit("promoted_time", state.promoted_time);
   visit("verified_time", state.verified_time);
   visit("verified_parts", state.verified_parts);

@@ -43,6 +43,7 @@ struct TargetState {
   int64_t published_time = 0;  // 0 until a pass of this mirror is complete.
   // Somebody else has changed the target during a pass, or has restored it.
   bool was_changed = false;
+  bool source_was_empty = false;  // A pass was refused for that, and none has run since.
 
   int64_t promoted_time = 0;
   int64_t verified_time = 0;

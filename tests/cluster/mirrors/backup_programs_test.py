@@ -5,6 +5,7 @@ import os
 import re
 import socket
 import subprocess
+import time
 
 from harness import SOURCE, cluster, main, run, wait_until
 from http_pages import free_port
@@ -96,18 +97,24 @@ def borg_reads_only_changed_files_and_restores():
         follow_recipe(c, "borg", environment, reread_files)
 
 
-def tar_archives_no_unchanged_file():
+def tar_archives_no_unchanged_file_and_misses_no_change():
+    recipe, = (script for script in scripts_of("mirrors.md") if "tar --listed" in script)
     with cluster(**SMALL) as c:
-        top = make_projects(c)
-        cairn("mirror", "add", top, "tape")
-        names = []
-        for _ in range(2):
-            cairn("mirror", "run", top, "tape", "--", "tar", "-g", c.root / "state",
-                  "--no-check-device", "-cf", c.root / "night.tar", ".")
-            names.append(re.findall(r"data/\d", run("tar", "-tf", c.root / "night.tar").stdout))
-        assert [len(each) for each in names] == [FILES, 0]
+        top, tapes = make_projects(c), c.root / "tapes"
+        tapes.mkdir()
+        (top / "late").touch()
+        cairn("sync", top)
+        made = time.time()
+        wait_until(lambda: time.time() > made + 2, 10, "the files to be older than the margin")
+        late_change = f"echo late >{top}/late; sync {top}/late; tar --listed"
+        for script in (recipe.replace("tar --listed", late_change), recipe):
+            run_script(script, {"/mnt/cairn": c.mount, "/srv/tapes": tapes})
+        first, second = (run("tar", "-tf", tape).stdout for tape in sorted(tapes.glob("*.tar")))
+        assert [len(re.findall(r"data/\d", names)) for names in (first, second)] == [FILES, 0]
+        assert "./late" in second
 
 
 if __name__ == "__main__":
     main(restic_reads_only_changed_files_and_restores_from_s3,
-         borg_reads_only_changed_files_and_restores, tar_archives_no_unchanged_file)
+         borg_reads_only_changed_files_and_restores,
+         tar_archives_no_unchanged_file_and_misses_no_change)

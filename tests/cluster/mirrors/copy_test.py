@@ -213,6 +213,23 @@ def a_copy_works_within_limits_on_threads_and_memory():
             assert len(os.listdir(target)) == 200
 
 
+def large_files_are_replaced_in_turn_on_a_nearly_full_disk():
+    with local_trees() as (source, target), mounted("tmpfs", target, "-o", "size=48m"):
+        for _ in range(2):
+            for number in range(8):
+                (source / str(number)).write_bytes(os.urandom(5 * MIB))
+            cairn("copy", source, target, "--limit", "40M")
+            assert_equal(source, target)
+
+
+def a_time_that_the_target_clamps_is_no_difference():
+    with local_trees() as (source, target), mounted("tmpfs", source):
+        for name, seconds in (("1601", -11_644_473_600), ("2500", 16_725_225_600)):
+            (source / name).touch()
+            os.utime(source / name, (0, seconds))
+        cairn("copy", source, target, "--verify")
+
+
 def a_killed_copy_continues_inside_a_large_file():
     with local_trees() as (source, target):
         (source / "large").write_bytes(os.urandom(48 * MIB))
@@ -368,6 +385,8 @@ if __name__ == "__main__":
          snapshots_are_copied_in_any_order, users_copy_into_a_shared_directory,
          a_file_system_without_extended_attributes_is_copied,
          a_later_run_adds_what_an_earlier_copy_lacks,
+         large_files_are_replaced_in_turn_on_a_nearly_full_disk,
+         a_time_that_the_target_clamps_is_no_difference,
          a_copy_works_within_limits_on_threads_and_memory,
          a_copy_into_the_parent_leaves_the_source_alone,
          a_renamed_directory_hides_no_change, a_killed_copy_continues_inside_a_large_file,

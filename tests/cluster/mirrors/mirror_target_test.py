@@ -3,7 +3,7 @@
 import os
 
 from harness import binaries, cluster, main, mount_image, run, wait_until
-from mirrors.copy_test import SMALL, mounted
+from mirrors.copy_test import SMALL, copying, mounted
 from mirrors.mirror_test import Mirror, kept_before, snapshots_of, two_sites
 from mirrors.trees import (ADA, MIB, assert_described, assert_equal, cairn, describe, fails,
                            keeping_times, overwrite, overwrite_unnoticed, result_of)
@@ -307,6 +307,52 @@ def a_cluster_that_its_history_or_a_patch_has_filled_recovers():
         assert_described(arrived, mirror.target)
 
 
+def no_pass_removes_what_is_still_to_be_restored():
+    with cluster(**SMALL) as c:
+        for name in ("seen-empty", "restored-at-once"):
+            mirror = Mirror(c.mount / name, c.root / name)
+            for file in "abc":
+                (mirror.source / file).write_bytes(os.urandom(MIB))
+            mirror.run()
+            wanted = describe(mirror.source)
+            run("find", mirror.source, "-type", "f", "-delete")
+            if name == "seen-empty":
+                mirror.refuses(6, "the source is empty")
+                run("cp", "-a", mirror.target / "c", mirror.source)
+                mirror.refuses(6, "was empty")
+            with copying(mirror.target, mirror.source, "--limit", "1k", "-j1"):
+                wait_until((mirror.source / "a").exists, 60, "the restore to begin")
+                mirror.refuses(6, "out of this directory")
+            mirror.refuses(6, "unfinished 'cairn copy'")
+            cairn("copy", mirror.target, mirror.source)
+            mirror.run()
+            assert_described(wanted, mirror.target)
+
+
+def a_promotion_names_the_work_that_it_undoes():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        mirror.run()
+        (mirror.target / "early").write_text("work")
+        output = cairn("mirror", "promote", mirror.target).stderr
+        assert "created in the target: early" in output and "undoing 1 change" in output, output
+
+
+def a_patch_that_cannot_fit_leaves_the_old_version_until_it_can():
+    with cluster(**SMALL) as c, mounted("tmpfs", c.root / "disk", "-o", "size=8m") as disk:
+        mirror = Mirror(c.mount / "data", disk)
+        (mirror.source / "image").write_bytes(old := os.urandom(6 * MIB))
+        mirror.run()
+        overwrite(mirror.source / "image", 5 * MIB, os.urandom(4 * MIB))
+        for _ in range(2):
+            mirror.refuses(7, "No space left")
+            assert (disk / "image").read_bytes() == old
+        fails(7, "last pass has failed", "copy", disk, c.root / "restored")
+        run("mount", "-o", "remount,size=10m", disk)
+        mirror.run()
+        assert_equal(mirror.source, disk)
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -327,6 +373,8 @@ if __name__ == "__main__":
          a_full_target_keeps_what_was_only_renamed, a_history_that_then_has_made_can_be_promoted,
          a_plain_target_keeps_the_old_version_until_the_new_one_is_whole,
          a_disk_that_is_full_to_the_last_block_takes_the_next_pass,
+         no_pass_removes_what_is_still_to_be_restored, a_promotion_names_the_work_that_it_undoes,
+         a_patch_that_cannot_fit_leaves_the_old_version_until_it_can,
          a_target_at_its_quota_takes_the_next_pass,
          a_cluster_that_its_history_or_a_patch_has_filled_recovers,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)

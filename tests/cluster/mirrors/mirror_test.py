@@ -198,7 +198,7 @@ def wrong_targets_are_refused():
             mirror.refuses(6, "the source is empty")
             assert (mirror.target / "file").exists()
             (mirror.source / "slow").write_bytes(os.urandom(MIB))
-            with mirror.running("--limit", "1k"):
+            with mirror.running("--limit", "1k", "--allow-empty"):
                 wait_until((mirror.target / "slow").exists, 60, "the pass to copy")
                 mirror.refuses(6, "another process")
                 fails(6, "stop 'cairn mirror run' first", "mirror", "promote", mirror.target)
