@@ -77,6 +77,12 @@ bool MayBeInherited(InodeId parent, std::string_view name) {
   return IsInSnapshot(parent) ? SlotOf(parent) == kListingSlot : name == kSnapshotsName;
 }
 
+// A directory of a removed snapshot must not look empty, or `rsync --delete` would empty its copy.
+Status CheckMayVanish(InodeId directory) {
+  if (!IsInSnapshot(directory) || SlotOf(directory) == kListingSlot) return OkStatus();
+  return Status(ErrorCode::kStaleHandle, "the snapshot was removed");
+}
+
 }  // namespace
 
 // ---- Lookups and attributes ----
@@ -212,7 +218,11 @@ Result<v1::EntryResponse> MetadataOperations::FindEntry(const Identity& who, Ino
     // If the inode is gone, the name was removed too or now refers to another inode.
     if (entry || entry.error().code() != ErrorCode::kStaleHandle) return entry;
   }
-  ASSIGN_OR_RETURN(v1::EntryResponse found, FetchEntry(who, parent, name));
+  Result<v1::EntryResponse> fetched = FetchEntry(who, parent, name);
+  // An absent name is no error there, so the directory itself is gone.
+  if (!fetched && fetched.error().code() == ErrorCode::kNotFound)
+    RETURN_IF_ERROR(CheckMayVanish(parent));
+  ASSIGN_OR_RETURN(v1::EntryResponse found, std::move(fetched));
   const InodeId inode(found.attributes().inode());
   if (!found.is_inherited()) CacheName(found.also(), parent, name, inode);
   if (!found.has_attributes()) return Fail(ErrorCode::kNotFound, "no such file or directory");
@@ -698,7 +708,10 @@ Result<std::vector<DirectoryItem>> MetadataOperations::ReadDirectory(const Ident
   }
   ASSIGN_OR_RETURN(auto response, std::move(listing));
   // A reply without attributes means that the directory was removed.
-  if (!response.directory().has_attributes()) return std::vector<DirectoryItem>();
+  if (!response.directory().has_attributes()) {
+    RETURN_IF_ERROR(CheckMayVanish(inode));
+    return std::vector<DirectoryItem>();
+  }
   if (!who.keeps_access_time) {
     mount_.access_times.NoteRead(inode, TimesOf(response.directory().attributes()));
   }

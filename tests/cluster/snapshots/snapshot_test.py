@@ -218,6 +218,29 @@ def an_open_file_of_a_removed_snapshot_becomes_stale():
             wait_until(lambda: is_stale(file, data), 60, "ESTALE")
 
 
+def a_directory_of_a_removed_snapshot_is_stale_and_never_empty():
+    def errno_of(call):
+        try:
+            assert call()
+        except OSError as error:
+            return error.errno
+        return 0
+
+    with cluster(**SMALL) as c:
+        top = c.mount / "top"
+        (top / "below").mkdir(parents=True)
+        (top / "below/file").touch()
+        kept = os.open(take(top, "one"), os.O_RDONLY)
+        try:
+            assert errno_of(lambda: os.stat("absent", dir_fd=kept)) == errno.ENOENT
+            os.stat("below/file", dir_fd=kept)
+            snapshot("rm", top, "one")
+            for call in (lambda: os.stat("below/file", dir_fd=kept), lambda: os.listdir(kept)):
+                assert wait_until(lambda now=call: errno_of(now), 60, "an error") == errno.ESTALE
+        finally:
+            os.close(kept)
+
+
 def a_late_reader_of_a_removed_snapshot_never_gets_live_bytes():
     """The file is unchanged until the removal, and no recall reaches a mount without leases."""
     with cluster(**SMALL) as c:
@@ -470,6 +493,7 @@ if __name__ == "__main__":
          ordinary_tools_work_in_a_snapshot, bad_names_and_retentions_are_refused_with_their_cause,
          only_its_owner_on_a_writable_mount_takes_or_removes_one, a_real_entry_named_snapshots_wins,
          an_open_file_of_a_removed_snapshot_becomes_stale, open_files_go_on_through_many_snapshots,
+         a_directory_of_a_removed_snapshot_is_stale_and_never_empty,
          a_late_reader_of_a_removed_snapshot_never_gets_live_bytes,
          frozen_trees_and_mounts_that_lag_read_snapshots_and_layers,
          a_silent_writer_is_named_and_keeps_its_session,
