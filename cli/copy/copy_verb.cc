@@ -109,12 +109,18 @@ Result<ExitCode> RunCopyVerb(const CopyVerbOptions& options, const Console& cons
   if (!target) return Fail(PrefixWithPath(options.target, target.error()));
   CopyReport copied(console, options.json);
   const Node hold = HoldOffPasses(*source);
+  const std::string passes = DescribePasses(*source);
   if (const Status whole = CheckIsOutsidePass(*source); !whole.ok()) {
     copied.AddProblem(kMirrorStateName, whole);
     order.deletes = false;
   }
   if (!options.dry_run || !options.verifies)
     RETURN_IF_ERROR(PrefixWithPath(options.target, CopyTree(order, *source, *target, copied)));
+  if (DescribePasses(*source) != passes) {
+    copied.AddProblem(kMirrorStateName, {ErrorCode::kIoError,
+                                         "a mirror's pass has changed the source meanwhile: stop "
+                                         "the mirror, or copy one of its snapshots"});
+  }
   if (!options.verifies || copied.problems > 0) return Conclude(options, copied, nullptr, console);
   order.writes = false;
   order.distrusts = all_files;

@@ -57,6 +57,12 @@ Status CheckIsOutsidePass(const Node& source) {
           "old or partial: copy one of its snapshots, or run 'cairn mirror promote' on it"};
 }
 
+std::string DescribePasses(const Node& source) {
+  const std::optional<Node> root = FindTargetRoot(source);
+  const nlohmann::json state = root ? LoadState(*root) : nlohmann::json();
+  return ValueOf(state, "base").dump() + " " + ValueOf(state, "pass").dump();
+}
+
 Node HoldOffPasses(const Node& source) {
   const std::optional<Node> root = IsOnCairn(source) ? std::nullopt : FindTargetRoot(source);
   if (!root) return {};

@@ -8,6 +8,9 @@ namespace cairn::copying {
 // Fails if `source` lies in a mirror's target whose last pass is unfinished or has failed.
 Status CheckIsOutsidePass(const Node& source);
 
+// Returns a text that changes when a pass begins in the target in which `source` lies.
+std::string DescribePasses(const Node& source);
+
 // If `source` lies in a target without snapshots, no pass starts there while the result is open. It
 // would replace the only copy by a half-restored one.
 Node HoldOffPasses(const Node& source);

@@ -18,7 +18,7 @@ class SpaceBudget {
 
   // Calls `start` once the bytes fit beside those of the others, or no other is left. It does not
   // wait, and `start` must keep `directory` alive. Release() must follow.
-  void Acquire(const Node& directory, uint64_t bytes, std::function<void()> start) {
+  void Acquire(const Node& directory, uint64_t bytes, const std::function<void()>& start) {
     const uint64_t available = AvailableBytes(directory);
     absl::ReleasableMutexLock lock(&mu_);
     if (acquired_ > 0 && acquired_ + bytes > available) {

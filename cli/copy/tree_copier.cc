@@ -28,8 +28,8 @@ bool LooksUnmounted(const Directory& directory) {
   const Stat& source = directory.source.status;
   const Stat& target = directory.target.status;
   using enum SourceDirectories::Origin;
-  if (!directory.names.empty() || directory.origin == kSame) return false;
   if (directory.origin == kMountedFileSystem) return true;
+  if (!directory.names.empty() || directory.origin == kSame) return false;
   return !HasSameTime(source, target) && Nanoseconds(source.st_ctim) < Nanoseconds(target.st_ctim);
 }
 
@@ -135,7 +135,10 @@ Status TreeCopier::List(const DirectoryPtr& directory) {
     for (const auto& [name, change] : directory->change->children) directory->names.push_back(name);
   }
   if (directory->parent == nullptr) std::erase_if(directory->names, IsStateName);
-  if (walk_.order.source_is_live) std::erase_if(directory->names, IsTemporaryName);
+  // These belong to an unfinished copy into the source, perhaps another user's.
+  std::erase_if(directory->names, [](const std::string& name) {
+    return name == kCopyStateName || IsTemporaryName(name);
+  });
   directory->is_complete = true;
   SourceDirectories* const record = walk_.order.directories;
   const std::string path = directory->PathOf("");
@@ -171,8 +174,16 @@ Status TreeCopier::HandleExtraNames(Directory& directory) {
       LooksUnmounted(directory)) {
     if (!order.deletes) return OkStatus();  // Its old time keeps this check working for later runs.
     return {ErrorCode::kNotEmpty,
-            "it is empty in the source, where a file system may be missing; nothing was removed "
+            "in the source, a file system may be missing there; nothing was removed "
             "from it (--allow-empty does that)"};
+  }
+  if (order.source_is_live && order.deletes && !extra.empty() &&
+      walk_.IsSinceStart(directory.source.status.st_ctim)) {
+    // Its files may have moved to a directory that was already copied.
+    walk_.AddProblem(
+        directory.PathOf(""), &directory.source.status,
+        {ErrorCode::kIoError, "it changed during the copy, so nothing was removed from it"});
+    return OkStatus();
   }
   directory.is_complete = true;
   for (const std::string& name : extra) {

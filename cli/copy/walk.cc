@@ -42,6 +42,10 @@ Status Walk::stop_cause() const {
   return stop_cause_;
 }
 
+bool Walk::IsSinceStart(const timespec& time) const {
+  return Nanoseconds(time) > began_nanoseconds_ && Nanoseconds(time) <= absl::GetCurrentTimeNanos();
+}
+
 Status Walk::Pace(uint64_t read_bytes) {
   if (is_stopped_) return stop_cause();
   const uint64_t limit = order.tuning.bytes_per_second;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "absl/time/clock.h"
 #include "cli/copy/checkpoints.h"
 #include "cli/copy/copy_order.h"
 #include "cli/copy/copy_report.h"
@@ -67,6 +68,8 @@ class Walk {
   Status Pace(uint64_t read_bytes);
   bool is_stopped() const { return is_stopped_; }
   Status stop_cause() const;
+  // A time in the future does not count, because it comes from a clock that is ahead.
+  bool IsSinceStart(const timespec& time) const;
 
   const CopyOrder& order;
   const Node& source_root;
@@ -77,6 +80,7 @@ class Walk {
   SpaceBudget space{tasks};
 
  private:
+  const int64_t began_nanoseconds_ = absl::GetCurrentTimeNanos();
   std::atomic<bool> is_stopped_ = false;
   mutable absl::Mutex mu_;
   Status stop_cause_ ABSL_GUARDED_BY(mu_);

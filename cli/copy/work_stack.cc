@@ -1,5 +1,7 @@
 #include "cli/copy/work_stack.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <system_error>
 #include <thread>
@@ -8,6 +10,16 @@
 #include "absl/synchronization/notification.h"
 
 namespace cairn::copying {
+namespace {
+
+// A thread's stack and malloc arena take much address space, though little memory.
+size_t MostThreads() {
+  constexpr rlim_t kBytesPerThread = 256u << 20;
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_AS, &limit) == 0 ? limit.rlim_cur / kBytesPerThread : SIZE_MAX;
+}
+
+}  // namespace
 
 void WorkStack::Push(std::function<void()> task) {
   const absl::MutexLock lock(&mu_);
@@ -20,14 +32,15 @@ void WorkStack::Run(int threads) {
   size_t wanted = SIZE_MAX;
   std::vector<std::jthread> others;
   try {
-    while (std::cmp_less(others.size() + 1, threads)) {
+    const size_t count = std::min(static_cast<size_t>(threads), MostThreads());
+    while (others.size() + 1 < count) {
       others.emplace_back([&, number = others.size()] {
         started.WaitForNotification();
         if (number < wanted) Work();
       });
     }
   } catch (const std::system_error&) {
-    wanted = others.size() / 4;  // The limit may be on memory, which the tasks need too.
+    wanted = others.size() / 2;  // The user's other programs need some too.
   }
   started.Notify();
   others.resize(std::min(others.size(), wanted));

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "cli/copy/mirror_marks.h"
 #include "cli/copy/tree_copier.h"
 #include "cli/files/change_text.h"
@@ -44,6 +45,30 @@ std::optional<TargetState> FindFailover(const Mirror& mirror, const MirrorTarget
   return is_failover ? state : std::nullopt;
 }
 
+// Such as an old copy under the mount point of the real one.
+bool IsSuperseded(const Mirror& mirror, const TargetState& state) {
+  const auto is_named = [&](const v1::SnapshotInfo& held) {
+    return held.id() == state.base || held.id() == state.pass;
+  };
+  return mirror.status.backup_time().seconds() > state.published_time &&
+         std::ranges::none_of(mirror.status.snapshots(), is_named);
+}
+
+// Returns the path of a mirror's target below `directory` that the source does not have too.
+std::optional<std::string> FindOtherTarget(const Mirror& mirror, const Node& directory,
+                                           const std::string& path) {
+  for (const std::string& name :
+       copying::ListNames(directory).value_or(std::vector<std::string>())) {
+    if (name == copying::kMirrorStateName) {
+      if (!path.empty() && !copying::OpenBelow(mirror.source.node().get(), path + name))
+        return path;
+    } else if (const auto below = copying::OpenAt(directory.get(), name, O_PATH | O_DIRECTORY)) {
+      if (auto found = FindOtherTarget(mirror, *below, path + name + "/")) return found;
+    }
+  }
+  return std::nullopt;
+}
+
 Status CheckState(const Mirror& mirror, const MirrorTarget& target, bool rolls_back) {
   ASSIGN_OR_RETURN(const std::optional<TargetState> state, LoadTargetState(target.root()));
   if (state && state->promoted_time != 0) {
@@ -55,12 +80,27 @@ Status CheckState(const Mirror& mirror, const MirrorTarget& target, bool rolls_b
                            LocalTime(state->promoted_time));
     }
   } else if (state && mirror.Owns(*state)) {
-    return OkStatus();
+    const bool is_stale = !rolls_back && target.cairn() == nullptr && IsSuperseded(mirror, *state);
+    return is_stale ? LostMark(mirror) : OkStatus();
   }
-  if (rolls_back) return OkStatus();
+  if (rolls_back) {
+    const auto other =
+        target.cairn() == nullptr ? FindOtherTarget(mirror, target.root(), "") : std::nullopt;
+    if (!other) return OkStatus();
+    return Status::Error(ErrorCode::kNotEmpty,
+                         "--rollback would remove {}, which is a mirror's target",
+                         QuotedPath(*other));
+  }
   const std::string advice =
       fmt::format("--rollback replaces its contents{}",
                   target.cairn() != nullptr ? ", and keeps them as a snapshot" : "");
+  if (state && state->promoted_time == 0 && state->mirror == mirror.name() &&
+      state->source.inode == mirror.source.id().inode) {
+    return Status::Error(ErrorCode::kNotEmpty,
+                         "it was copied from another cluster, or before a restore of the metadata, "
+                         "and may be newer than the source: copy back what you need first ({})",
+                         advice);
+  }
   if (state && state->promoted_time == 0) {
     return Status::Error(ErrorCode::kNotEmpty, "it is the target of another mirror, named {} ({})",
                          QuotedPath(state->mirror), advice);
@@ -74,6 +114,12 @@ Status CheckState(const Mirror& mirror, const MirrorTarget& target, bool rolls_b
 Status TakeOver(const Mirror& mirror, const MirrorTarget& target, copying::CopyReport& report,
                 TargetState& state) {
   if (const std::optional<TargetState> failover = FindFailover(mirror, target)) {
+    if (!failover->without.empty()) {
+      report.Say(
+          fmt::format("the source was mirrored with --without {}, which the files that "
+                      "are copied back may now lack",
+                      absl::StrJoin(failover->without, ",")));
+    }
     ASSIGN_OR_RETURN(const auto here, mirror.source.FindSnapshot(failover->published_copy));
     ASSIGN_OR_RETURN(const auto there, target.cairn()->FindSnapshot(failover->published));
     if (here && there) {
@@ -135,6 +181,7 @@ Result<TargetState> Admit(const Mirror& mirror, MirrorTarget& target, bool rolls
   TargetState state;
   state.source = mirror.source.id();
   state.mirror = mirror.name();
+  if (stored) state.keep = stored->keep;
   state.verified_time = SystemClock().WallNow().seconds;
   RETURN_IF_ERROR(TakeOver(mirror, target, report, state));
   RETURN_IF_ERROR(target.SaveState(state));

@@ -135,7 +135,7 @@ class Pass {
     failure.empty() ? outcome.set_completed(snapshot.id()) : outcome.set_error(failure);
     RETURN_IF_ERROR(mirror_.source.Report(mirror_.name(), outcome));
     Warn("an older snapshot of the source stays", ReleaseAllButBase());
-    if (state_.is_clean()) Warn("cannot prune", target_.Prune(state_, options_.retention));
+    if (state_.is_clean()) Warn("cannot prune", target_.Prune(state_));
     return Conclude(snapshot, failure);
   }
 
@@ -312,9 +312,9 @@ Result<ExitCode> RunPass(const Mirror& mirror, const PassOptions& options, const
                    CheckTargetIsUnchanged(mirror.source, state, target, options.rolls_back,
                                           options.tuning, report));
   RETURN_IF_ERROR(NoteWhatIsGivenUp(options.tuning.preserved, target, state));
+  state.keep = options.keep.value_or(state.keep);
   // The target's own history may be what has filled it. A complete pass reports a failure.
-  if (!state.is_clean() && state.published_copy != 0)
-    (void)target.Prune(state, options.retention).ok();
+  if (!state.is_clean() && state.published_copy != 0) (void)target.Prune(state).ok();
   ASSIGN_OR_RETURN(const auto unfinished, mirror.source.FindSnapshot(state.pass));
   if (unfinished) {
     Result<ExitCode> resumed = Pass(mirror, options, target, state, console).Resume(*unfinished);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cli/mirror/change_plan.h"
+#include "cli/snapshots/retention.h"
 #include "common/shown_inode.h"
 
 namespace cairn::mirroring {
@@ -124,8 +125,9 @@ Result<uint64_t> MirrorTarget::Publish(const std::string& name) const {
   return snapshot.map(&v1::SnapshotInfo::id);
 }
 
-Status MirrorTarget::Prune(const TargetState& state, const v1::SnapshotSchedule& retention) const {
+Status MirrorTarget::Prune(const TargetState& state) const {
   if (!cairn_) return OkStatus();
+  ASSIGN_OR_RETURN(const v1::SnapshotSchedule retention, ParseRetention(state.keep));
   ASSIGN_OR_RETURN(std::vector<v1::SnapshotInfo> snapshots, cairn_->ListSnapshots());
   std::erase_if(snapshots, [&](const v1::SnapshotInfo& snapshot) {
     const std::string pattern =

@@ -38,8 +38,8 @@ class MirrorTarget {
   // Takes the target's own snapshot of a finished pass, and returns its id, or 0 if it cannot have
   // snapshots. An earlier one of that name is replaced.
   Result<uint64_t> Publish(const std::string& name) const;
-  // Removes the published snapshots that `retention` does not keep.
-  Status Prune(const TargetState& state, const v1::SnapshotSchedule& retention) const;
+  // Removes the published snapshots that the state's retention does not keep.
+  Status Prune(const TargetState& state) const;
 
  private:
   std::string path_;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <thread>
 
 #include "absl/strings/numbers.h"
@@ -27,7 +28,7 @@ struct MirrorVerbOptions {
   // The target, or the words of a command, each followed by a NUL (JoinCommandWords).
   std::string target;
   copying::TuningOptions tuning;
-  std::string keep = "24h,7d,4w";
+  std::optional<std::string> keep;
   std::string then_command;
   std::string part = "1/1";
   bool follows = false;
@@ -93,7 +94,8 @@ Result<ExitCode> RunMirrorRun(const MirrorVerbOptions& options, const Console& c
   pass.rolls_back = options.rolls_back;
   pass.json = options.json;
   ASSIGN_OR_RETURN(pass.tuning, options.tuning.Parse());
-  ASSIGN_OR_RETURN(pass.retention, ParseRetention(options.keep));
+  pass.keep = options.keep;
+  if (options.keep) RETURN_IF_ERROR(ParseRetention(*options.keep));
   ASSIGN_OR_RETURN(const Mirror mirror, Mirror::Open(options.directory, options.name));
   WarnOfMounts(mirror, console);
   if (options.dry_run) return PreviewPass(mirror, pass, console);
@@ -152,8 +154,8 @@ void AddRunVerb(CLI::App& group, Action& chosen, const OptionsPtr& options) {
       ->required();
   CLI::Option* follow =
       verb.add_flag("--follow", options->follows, "Keep running, with a pass every interval");
-  verb.add_option("--keep", options->keep,
-                  "Snapshots that a Cairn target keeps (default: 24h,7d,4w)");
+  AddTextOption(verb, "--keep", options->keep,
+                "Snapshots that a Cairn target keeps from now on (at first: 24h,7d,4w)");
   verb.add_option("--then", options->then_command, "Shell command to run after a complete pass");
   verb.add_flag("--rollback", options->rolls_back,
                 "Overwrite the target's own changes; a Cairn target keeps them as a snapshot");

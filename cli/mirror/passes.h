@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,7 +21,7 @@ Result<ExitCode> RunBackupCommand(const Mirror& mirror, const std::vector<std::s
 struct PassOptions {
   std::string target;
   copying::CopyTuning tuning;
-  v1::SnapshotSchedule retention;
+  std::optional<std::string> keep;  // Otherwise the target's retention stays.
   std::string then_command;
   bool rolls_back = false;
   bool json = false;

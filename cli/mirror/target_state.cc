@@ -14,6 +14,7 @@ void VisitFields(State& state, const Visit& visit) {
   visit("mirror", state.mirror);
   visit("marker", state.marker);
   visit("without", state.without);
+  visit("keep", state.keep);
   visit("base", state.base);
   visit("distrusted", state.distrusted);
   visit("distrusts_all", state.distrusts_all);

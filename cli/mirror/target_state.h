@@ -25,6 +25,7 @@ struct TargetState {
   std::string mirror;
   uint64_t marker = 0;            // Inode of an empty file on a Cairn target. A restore changes it.
   std::set<std::string> without;  // What the last pass has given up.
+  std::string keep = "24h,7d,4w";  // The last retention that was given.
 
   // The source's snapshot that the last finished pass has copied, perhaps with problems.
   uint64_t base = 0;

@@ -23,7 +23,9 @@ Status CheckIsOwnTarget(const Mirror& mirror, const MirrorTarget& target) {
 
 Result<TargetState> LockOwnTarget(const Mirror& mirror, MirrorTarget& target) {
   RETURN_IF_ERROR(CheckIsOwnTarget(mirror, target));
-  RETURN_IF_ERROR(target.Lock());
+  const Status locked = target.Lock();
+  // No pass can change a read-only disk either.
+  if (locked.code() != ErrorCode::kReadOnly || target.cairn() != nullptr) RETURN_IF_ERROR(locked);
   // The previous holder of the lock may have promoted it.
   RETURN_IF_ERROR(CheckIsOwnTarget(mirror, target));
   ASSIGN_OR_RETURN(const std::optional<TargetState> state, target.LoadState());

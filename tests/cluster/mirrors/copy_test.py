@@ -8,6 +8,7 @@ import random
 import signal
 import subprocess
 import tempfile
+import time
 
 from harness import binaries, cluster, main, mount_image, run, scaled, wait_until
 from mirrors.trees import (ADA, BEN, MIB, assert_equal, cairn, change_randomly, fails,
@@ -230,6 +231,24 @@ def a_time_that_the_target_clamps_is_no_difference():
         cairn("copy", source, target, "--verify")
 
 
+def a_directory_that_moves_meanwhile_is_not_removed():
+    with local_trees() as (source, target):
+        (source / "a").mkdir()
+        (source / "z/project").mkdir(parents=True)
+        cairn("copy", source, target)
+        (source / "m").write_bytes(os.urandom(2 * MIB))
+        with copying(source, target, "--delete", "--limit", "1M", "-j1") as process:
+            wait_until((target / "m").exists, 60, "the copy to begin", backs_off=False)
+            process.send_signal(signal.SIGSTOP)
+            began = time.time()
+            wait_until(lambda: time.time() > began + 0.02, 5, "a tick of the clock for files")
+            (source / "z/project").rename(source / "a/project")
+            process.send_signal(signal.SIGCONT)
+            assert process.wait(60) == 7 and (target / "z/project").exists()
+        cairn("copy", source, target, "--delete")
+        assert_equal(source, target)
+
+
 def a_killed_copy_continues_inside_a_large_file():
     with local_trees() as (source, target):
         (source / "large").write_bytes(os.urandom(48 * MIB))
@@ -265,6 +284,8 @@ def nothing_is_deleted_for_an_empty_unmounted_or_unreadable_source():
             (source / "disk").chmod(0o755)
         with mounted("tmpfs", source):
             fails(6, "the source is empty", "copy", source, target, "--delete")
+        (source / "disk/stray").touch()
+        fails(7, "a file system may be missing", "copy", source, target, "--delete")
         run("chown", "-R", ADA, target)
         (source / "disk").chmod(0o700)
         fails(7, "disk: cannot open: Permission denied", "copy", source, target, "--delete",
@@ -385,6 +406,7 @@ if __name__ == "__main__":
          snapshots_are_copied_in_any_order, users_copy_into_a_shared_directory,
          a_file_system_without_extended_attributes_is_copied,
          a_later_run_adds_what_an_earlier_copy_lacks,
+         a_directory_that_moves_meanwhile_is_not_removed,
          large_files_are_replaced_in_turn_on_a_nearly_full_disk,
          a_time_that_the_target_clamps_is_no_difference,
          a_copy_works_within_limits_on_threads_and_memory,

@@ -1,6 +1,8 @@
 """A mirror loses nothing that others keep in its target (docs/operations/mirrors.md)."""
 
 import os
+import signal
+import time
 
 from harness import binaries, cluster, main, mount_image, run, wait_until
 from mirrors.copy_test import SMALL, copying, mounted
@@ -353,6 +355,72 @@ def a_patch_that_cannot_fit_leaves_the_old_version_until_it_can():
         assert_equal(mirror.source, disk)
 
 
+def a_pass_without_keep_leaves_the_retention_as_it_is():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        names = []
+        for options in (["--keep", "100s"], [], []):
+            names.append(mirror.run(*options)["snapshot"])
+            wait_for_next_second()
+        assert snapshots_of(mirror.target) == names
+
+
+def wait_for_next_second():
+    began = int(time.time())
+    wait_until(lambda: time.time() > began + 1.01, 5, "the next second")
+
+
+def neither_an_old_copy_nor_a_directory_of_targets_is_taken_for_the_target():
+    with cluster(**SMALL) as c:
+        (c.root / "backups").mkdir()
+        mirror = Mirror(c.mount / "data", c.root / "backups/disk")
+        mirror.run()  # The disk is not mounted yet.
+        wait_for_next_second()
+        with mounted("tmpfs", mirror.target):
+            mirror.run("--rollback")
+        mirror.refuses(6, "check that it is mounted")
+        Mirror(c.mount / "other", c.root / "backups").refuses(6, "would remove disk/", "--rollback")
+
+
+def another_users_unfinished_copy_fails_no_pass():
+    with cluster(**SMALL) as c:
+        c.root.chmod(0o777)
+        (c.mount / "team/import").mkdir(parents=True)
+        (c.root / "source").mkdir()
+        (c.root / "source/large").write_bytes(os.urandom(5 * MIB))
+        os.chown(c.mount / "team", ADA, ADA)
+        mirror = Mirror(c.mount / "team", c.root / "plain", user=ADA)
+        with copying(c.root / "source", c.mount / "team/import", "--limit", "1k"):
+            wait_until(lambda: any(c.mount.glob("team/import/.cairn-copy.*")), 60, "half a copy")
+            mirror.run("--without", "owners")
+        assert os.listdir(mirror.target / "import") == []
+        cairn("copy", c.root / "source", c.mount / "team/import")
+        mirror.run("--without", "owners")
+        run("diff", "-r", c.root / "source", mirror.target / "import")
+
+
+def a_restore_notices_a_pass_that_runs_meanwhile():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        (mirror.source / "file").write_bytes(os.urandom(2 * MIB))
+        mirror.run()
+        with copying(mirror.target, c.root / "restored", "--limit", "1M") as restore:
+            wait_until((c.root / "restored/file").exists, 60, "the restore", backs_off=False)
+            restore.send_signal(signal.SIGSTOP)
+            mirror.run()
+            restore.send_signal(signal.SIGCONT)
+            assert restore.wait(60) == 7 and "has changed the source" in restore.stderr.read()
+
+
+def a_read_only_disk_can_be_verified():
+    with cluster(**SMALL) as c, mounted("tmpfs", c.root / "disk") as disk:
+        mirror = Mirror(c.mount / "data", disk)
+        (mirror.source / "file").write_text("text")
+        mirror.run()
+        run("mount", "-o", "remount,ro", disk)
+        assert "0 differences" in cairn("mirror", "verify", *mirror.words).stdout
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -375,6 +443,10 @@ if __name__ == "__main__":
          a_disk_that_is_full_to_the_last_block_takes_the_next_pass,
          no_pass_removes_what_is_still_to_be_restored, a_promotion_names_the_work_that_it_undoes,
          a_patch_that_cannot_fit_leaves_the_old_version_until_it_can,
+         a_pass_without_keep_leaves_the_retention_as_it_is,
+         neither_an_old_copy_nor_a_directory_of_targets_is_taken_for_the_target,
+         another_users_unfinished_copy_fails_no_pass,
+         a_restore_notices_a_pass_that_runs_meanwhile, a_read_only_disk_can_be_verified,
          a_target_at_its_quota_takes_the_next_pass,
          a_cluster_that_its_history_or_a_patch_has_filled_recovers,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)
