@@ -14,6 +14,7 @@
 namespace cairn::copying {
 namespace {
 
+constexpr std::string_view kSourceFailure = "cannot read the source";
 constexpr uint64_t kTransferBytes = 1u << 20;
 constexpr uint64_t kHoleBytes = 4096;
 constexpr std::array<char, kHoleBytes> kZeroBlock{};
@@ -79,7 +80,7 @@ Result<Range> FindData(const Node& file, Range range) {
   const off_t begin = ::lseek(file.get(), static_cast<off_t>(range.begin), SEEK_DATA);
   if (begin < 0 && errno == ENXIO) return Range{range.end, range.end};
   if (begin < 0 && errno == EINVAL) return range;
-  RETURN_IF_ERROR(Check(begin, "cannot read the source"));
+  RETURN_IF_ERROR(Check(begin, kSourceFailure));
   if (static_cast<uint64_t>(begin) >= range.end) return Range{range.end, range.end};
   const off_t end = ::lseek(file.get(), begin, SEEK_HOLE);
   return Range{static_cast<uint64_t>(begin),
@@ -126,7 +127,7 @@ Status CopyRange(const Node& source, const Node& target, Range range, bool overw
     }
     for (uint64_t at = data.begin; at < data.end; at += kTransferBytes) {
       const std::span<char> bytes = ThreadBuffer(0, data.end - at);
-      RETURN_IF_ERROR(ReadAll(source, at, bytes, "cannot read the source"));
+      RETURN_IF_ERROR(ReadAll(source, at, bytes, kSourceFailure));
       RETURN_IF_ERROR(is_sparse ? WriteSparsely(target, at, bytes, overwrites)
                                 : WriteAll(target, at, bytes));
       RETURN_IF_ERROR(on_range({at, at + bytes.size()}, bytes.size()));
@@ -134,6 +135,10 @@ Status CopyRange(const Node& source, const Node& target, Range range, bool overw
     range.begin = data.end;
   }
   return OkStatus();
+}
+
+bool IsSourceFailure(const Status& failure) {
+  return failure.message().starts_with(kSourceFailure);
 }
 
 Status CloneFile(const Node& source, const Node& target) {
@@ -151,7 +156,7 @@ Result<bool> HasSameRange(const Node& source, const Node& target, Range range,
   for (uint64_t at = range.begin; at < range.end; at += kTransferBytes) {
     const std::span<char> wanted = ThreadBuffer(0, range.end - at);
     const std::span<char> present = ThreadBuffer(1, range.end - at);
-    RETURN_IF_ERROR(ReadAll(source, at, wanted, "cannot read the source"));
+    RETURN_IF_ERROR(ReadAll(source, at, wanted, kSourceFailure));
     const Status read = ReadAll(target, at, present, "cannot read the target");
     if (read.code() == ErrorCode::kIoError) return false;  // A new copy repairs that.
     RETURN_IF_ERROR(read);

@@ -18,6 +18,9 @@ using OnRange = std::function<Status(Range, uint64_t read_bytes)>;
 Status CopyRange(const Node& source, const Node& target, Range range, bool overwrites,
                  const OnRange& on_range);
 
+// Returns whether CopyRange() has failed to read, and so has written only what it has reported.
+bool IsSourceFailure(const Status& failure);
+
 // Fills a new file on the same Cairn mount, which shares the blocks if it can.
 Status CloneFile(const Node& source, const Node& target);
 

@@ -70,6 +70,7 @@ class Transfer {
       walk_.report.visited_bytes += range.size();
       walk_.report.copied_bytes += read_bytes;
       copied_bytes_ += read_bytes;
+      if (older_.descriptor.is_open()) NotePatched(range);
       if (is_resumable()) walk_.checkpoints->NoteCopied(temporary_name_, version_, range);
       if (is_large() && !is_patch_ && read_bytes > 0) StartWriting(target_, range);
       return walk_.Pace(read_bytes);
@@ -160,7 +161,7 @@ class Transfer {
                                           (change->is_link ? 1 : 0);
   }
 
-  std::optional<ByteRanges> FindPatch() const {
+  std::optional<ByteRanges> FindPatch() {
     const KnownChanges& changes = walk_.order.changes;
     if (!is_large()) return std::nullopt;
     const Result<Node> path = OpenBelow(changes.older_snapshot->get(), entry_.change->older_path);
@@ -172,10 +173,11 @@ class Transfer {
     const bool is_half_patched = Nanoseconds(target.st_ctim) >= changes.patched_since &&
                                  target.st_size == source_.status.st_size && target.st_nlink == 1;
     if (!is_older && !is_half_patched) return std::nullopt;
-    const Result<Node> older = Reopen(*path, O_RDONLY);
+    Result<Node> older = Reopen(*path, O_RDONLY);
     if (!older) return std::nullopt;
     Result<ByteRanges> changed = FindChangedRanges(*older, source_);
     if (changed) ::posix_fadvise(source_.get(), 0, 0, POSIX_FADV_RANDOM);
+    if (changed && is_older) older_ = *std::move(older);
     return changed ? std::optional(*std::move(changed)) : std::nullopt;
   }
 
@@ -209,6 +211,31 @@ class Transfer {
     return Check(::close(::dup(target_.get())), "cannot write");
   }
 
+  void NotePatched(Range range) {
+    const absl::MutexLock lock(&mu_);
+    patched_.Add(range);
+  }
+
+  // A failed patch has left neither version, and the older snapshot is about to be released.
+  Status UndoPatch(const Status& cause) {
+    if (!target_.descriptor.is_open()) return OkStatus();
+    // After a failed write, it is unknown which blocks have changed.
+    if (!older_.descriptor.is_open() || !IsSourceFailure(cause)) return cause;
+    absl::ReleasableMutexLock lock(&mu_);
+    ByteRanges ranges = patched_;
+    lock.Release();
+    const uint64_t size = SizeOf(older_.status);
+    ranges.Add({SizeOf(source_.status), size});
+    RETURN_IF_ERROR(Check(::ftruncate(target_.get(), older_.status.st_size), "cannot truncate"));
+    for (const auto& [begin, end] : ranges.ranges()) {
+      RETURN_IF_ERROR(
+          CopyRange(older_, target_, {begin, std::min(end, size)}, /*overwrites=*/true,
+                    [this](Range, uint64_t read_bytes) { return walk_.Pace(read_bytes); }));
+    }
+    RETURN_IF_ERROR(Check(::fsync(target_.get()), "cannot write"));
+    return CopyAttributes(older_, target_, walk_.order.tuning.preserved);
+  }
+
   // The file is emptied first, because a trash would keep its space.
   void Discard() {
     walk_.report.copied_bytes -= copied_bytes_;
@@ -232,6 +259,10 @@ class Transfer {
     if (!status.ok() && is_resumable() && !CheckResponds(walk_.source_root).ok()) return status;
     if (is_resumable()) walk_.checkpoints->Forget(temporary_name_);
     if (!status.ok() && !created_name_.empty()) Discard();
+    // A Cairn target has the older version in its own snapshot.
+    if (!status.ok() && is_patch_ && !IsOnCairn(entry_.directory->target) &&
+        !UndoPatch(status).ok())
+      status = {status.code(), status.message() + "; its copy is partly patched"};
     RETURN_IF_ERROR(status);
     ++walk_.report.copied_files;
     RETURN_IF_ERROR(attributes);
@@ -243,6 +274,7 @@ class Transfer {
   const std::function<void(const Status&)> done_;
   Node source_;
   Node target_;
+  Node older_;  // The version that a patch began with.
   std::string version_;
   std::string created_name_;  // Empty if the file is changed in place.
   std::string temporary_name_;
@@ -250,6 +282,7 @@ class Transfer {
   std::atomic<uint64_t> copied_bytes_ = 0;
   absl::Mutex mu_;
   ByteRanges pending_ ABSL_GUARDED_BY(mu_);
+  ByteRanges patched_ ABSL_GUARDED_BY(mu_);
   uint64_t piece_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   Status status_ ABSL_GUARDED_BY(mu_);
 };

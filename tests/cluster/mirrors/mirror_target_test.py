@@ -421,6 +421,24 @@ def a_read_only_disk_can_be_verified():
         assert "0 differences" in cairn("mirror", "verify", *mirror.words).stdout
 
 
+def a_patch_is_undone_if_its_source_is_unreadable():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.root / "plain")
+        (mirror.source / "image").write_bytes(os.urandom(6 * MIB))
+        mirror.run()
+        arrived = describe(mirror.target / "image")
+        overwrite(mirror.source / "image", MIB, os.urandom(3 * MIB))
+        os.truncate(mirror.source / "image", 5 * MIB)
+        trace = ["strace", "-e", "trace=pread64"]
+        of_loader = run(*trace, binaries() / "cairn", "--version").stderr.count("pread64(")
+        result = run(*trace, "-e", f"inject=pread64:error=EIO:when={of_loader + 3}",
+                     binaries() / "cairn", "mirror", "run", *mirror.words, "-j1", check=False)
+        assert result.returncode == 7 and "Copied 0 files (2.0 MiB)" in result.stdout, result
+        assert_described(arrived, mirror.target / "image")
+        mirror.run()
+        assert_equal(mirror.source, mirror.target)
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -447,6 +465,7 @@ if __name__ == "__main__":
          neither_an_old_copy_nor_a_directory_of_targets_is_taken_for_the_target,
          another_users_unfinished_copy_fails_no_pass,
          a_restore_notices_a_pass_that_runs_meanwhile, a_read_only_disk_can_be_verified,
+         a_patch_is_undone_if_its_source_is_unreadable,
          a_target_at_its_quota_takes_the_next_pass,
          a_cluster_that_its_history_or_a_patch_has_filled_recovers,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)
