@@ -5,9 +5,7 @@
 #include <pwd.h>
 #include <sys/vfs.h>
 
-#include <array>
 #include <cstdlib>
-#include <cstring>
 #include <filesystem>
 
 #include "cli/files/local_file.h"
@@ -16,7 +14,6 @@
 namespace cairn::copying {
 namespace {
 
-using Record = std::array<uint64_t, 2>;
 constexpr uint64_t kUnfinished = 0;
 constexpr uint64_t kMountPointBit = uint64_t{1} << 63;
 
@@ -46,15 +43,6 @@ Result<Node> OpenCacheDirectory() {
 
 }  // namespace
 
-DirectoryRecords ParseDirectoryRecords(std::string_view bytes) {
-  DirectoryRecords records;
-  for (Record record{}; bytes.size() >= sizeof(record); bytes.remove_prefix(sizeof(record))) {
-    std::memcpy(record.data(), bytes.data(), sizeof(record));
-    records[record[0]] = record[1];
-  }
-  return records;
-}
-
 SourceDirectories::SourceDirectories(const Node& source_root, const Node& target_root, bool writes)
     : is_snapshot_(source_root.status.st_ino >= kFirstInodeInSnapshots && IsOnCairn(source_root)) {
   if (!target_root.descriptor.is_open() || !HasStableInodes(source_root)) return;
@@ -67,7 +55,7 @@ SourceDirectories::SourceDirectories(const Node& source_root, const Node& target
   records_ = ParseDirectoryRecords(bytes);
   if (!writes) return;
   Result<Node> file = OpenAt(cache->get(), name, O_WRONLY | O_CREAT | O_APPEND | O_NONBLOCK);
-  const auto whole = static_cast<off_t>(bytes.size() - bytes.size() % sizeof(Record));
+  const auto whole = static_cast<off_t>(bytes.size() - bytes.size() % sizeof(DirectoryRecord));
   if (file && ::ftruncate(file->get(), whole) == 0) file_ = *std::move(file);
 }
 
@@ -112,7 +100,7 @@ void SourceDirectories::Commit() {
 
 // A run visits each path once, so it need not keep what it appends in memory.
 void SourceDirectories::Append(const std::string& path, uint64_t number) {
-  const Record record{NameHash(path), number};
+  const DirectoryRecord record{NameHash(path), number};
   const auto known = records_.find(record[0]);
   if (known != records_.end() && std::exchange(known->second, number) == number) return;
   if (!file_.descriptor.is_open()) return;

@@ -6,17 +6,12 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <string_view>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
+#include "cli/copy/directory_records.h"
 #include "cli/copy/node.h"
 
 namespace cairn::copying {
-
-// Maps the hash of a path to the number of its source directory. It ignores a torn last record.
-using DirectoryRecords = absl::flat_hash_map<uint64_t, uint64_t>;
-DirectoryRecords ParseDirectoryRecords(std::string_view bytes);
 
 // Paths are relative to the roots. Thread-safe.
 class SourceDirectories {

@@ -1,6 +1,6 @@
 // The state files that `cairn copy` and `cairn mirror` keep.
+#include "cli/copy/directory_records.h"
 #include "cli/copy/progress.h"
-#include "cli/copy/source_directories.h"
 #include "cli/mirror/target_state.h"
 #include "tests/fuzz/target.h"
 
