@@ -27,8 +27,10 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
   StateDirectory state;
   Result<Node> directory = OpenAt(root.get(), name, O_RDONLY | O_DIRECTORY);
   if (!directory) {
-    return Fail(directory.error().code(), "{}: {} (is it another user's unfinished copy?)", name,
-                directory.error().message());
+    return Fail(directory.error().code(),
+                "{}: {} (if it is another user's unfinished copy, that user or root can finish it, "
+                "or remove this directory)",
+                name, directory.error().message());
   }
   state.directory_ = *std::move(directory);
   ASSIGN_OR_RETURN(state.lock_, OpenAt(state.directory_.get(), kLockName, O_RDWR | O_CREAT));
@@ -44,8 +46,7 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
   if (is_locked && named && IdOf(*named) == IdOf(state.lock_.status)) return state;
   return Fail(ErrorCode::kInUse,
               "another process is copying into or out of this directory, or its host has failed "
-              "and its lock "
-              "has not yet expired");
+              "and its lock has not yet expired");
 }
 
 void StateDirectory::FollowOwner(const Node& root) const {

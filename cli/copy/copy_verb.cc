@@ -12,6 +12,7 @@
 #include "cli/files/change_text.h"
 #include "cli/files/mount_caller.h"
 #include "cli/verb.h"
+#include "namespace/snapshot_ids.h"
 
 namespace cairn::copying {
 namespace {
@@ -27,10 +28,18 @@ struct CopyVerbOptions {
   bool json = false;
 };
 
+// `.snapshots` is never listed, so --delete leaves it alone.
+bool LiesInSnapshotOf(const Node& source, const Node& directory) {
+  if (!IsOnCairn(directory)) return false;
+  const auto list = StatAt(directory.get(), std::string(kSnapshotsName)).value_or(std::nullopt);
+  return list && LiesIn(source, IdOf(*list));
+}
+
 Status CheckNotNested(const Node& source, const Node& target, bool target_exists, bool deletes) {
   if (LiesIn(target, IdOf(source.status)))
     return {ErrorCode::kInvalidArgument, "the target is the source or lies inside it"};
   if (!target_exists || !deletes || !LiesIn(source, IdOf(target.status))) return OkStatus();
+  if (LiesInSnapshotOf(source, target)) return OkStatus();
   return {ErrorCode::kInvalidArgument,
           "the source lies inside the target, so --delete would remove it"};
 }

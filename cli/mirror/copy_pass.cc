@@ -104,13 +104,20 @@ class Pass {
     if (state_.base == 0 || (!copy && !state_.source_was_empty)) return OkStatus();
     ASSIGN_OR_RETURN(const auto base, mirror_.source.FindSnapshot(state_.base));
     if (base) {
+      ASSIGN_OR_RETURN(const Node older, mirror_.source.OpenSnapshot(*base));
+      ASSIGN_OR_RETURN(const auto earlier, copying::StatAt(older.get(), copying::kCopyStateName));
+      // Each checkpoint changes that time, so this copy was abandoned before the last pass.
+      if (!state_.source_was_empty && earlier &&
+          copying::Nanoseconds(earlier->st_mtim) == copying::Nanoseconds(copy->st_mtim))
+        return OkStatus();
       ASSIGN_OR_RETURN(const Diff diff, mirror_.source.FetchDiff(*base, &snapshot));
       if (CountLostPaths(diff.differences) == 0) return OkStatus();
     }
     return Status::Error(ErrorCode::kNotEmpty,
-                         "the source {}, and may still lack files that the target has: finish "
-                         "restoring it, or let --allow-empty remove them",
-                         copy ? "has an unfinished 'cairn copy'" : "was empty");
+                         "the source {}, and may still lack files that the target has: {}, or let "
+                         "--allow-empty remove them",
+                         copy ? "has an unfinished 'cairn copy'" : "was empty",
+                         copy ? "finish it, remove .cairn-copy" : "finish restoring it");
   }
 
   Result<ExitCode> Run(const v1::SnapshotInfo& snapshot, const Node& newer) {

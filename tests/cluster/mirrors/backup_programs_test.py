@@ -114,7 +114,31 @@ def tar_archives_no_unchanged_file_and_misses_no_change():
         assert "./late" in second
 
 
+def tar_archives_what_a_failed_pass_has_missed():
+    back_up, restore = (script for script in scripts_of("mirrors.md")
+                        if re.search(r"^ *tar ", script, re.M))
+    with cluster(**SMALL) as c:
+        top, tapes = make_projects(c), c.root / "tapes"
+        tapes.mkdir()
+        places = {"/mnt/cairn": c.mount, "/srv/tapes": tapes}
+        run_script(back_up, places)
+        (top / "data/0").unlink()
+        (top / "data/1").write_text("changed")
+        (top / "data").rename(top / "renamed")
+        cairn("sync", top)
+        made = time.time()
+        wait_until(lambda: time.time() > made + 2, 10, "the files to be older than the margin")
+        failing = back_up.replace("tar --listed", "tar --exclude=1 missing --listed")
+        assert "exited with code 2" in run_script(f"{failing.strip()} || true", places).stderr
+        run_script(back_up, places)
+        run_script(restore, places)
+        assert len(list(tapes.glob("*.tar"))) == 2
+        run("diff", "-r", top, c.mount / "from-tar")
+        assert os.getxattr(c.mount / "from-tar/link", "user.note") == b"kept"
+
+
 if __name__ == "__main__":
     main(restic_reads_only_changed_files_and_restores_from_s3,
          borg_reads_only_changed_files_and_restores,
-         tar_archives_no_unchanged_file_and_misses_no_change)
+         tar_archives_no_unchanged_file_and_misses_no_change,
+         tar_archives_what_a_failed_pass_has_missed)

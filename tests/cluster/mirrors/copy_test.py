@@ -161,6 +161,13 @@ def snapshots_are_copied_in_any_order():
                            ("v1", live)):
             cairn("copy", live / ".snapshots" / source, to)
             assert_equal(live / ".snapshots" / source, to)
+        (live / "below").mkdir()
+        (live / "below/file").touch()
+        cairn("snapshot", "create", live / "below", "v3")
+        fails(2, "lies inside the target", "copy", live / "below/.snapshots/v3", live, "--delete")
+        cairn("snapshot", "rm", live / "below", "v3")
+        cairn("copy", live / ".snapshots/v2", live, "--delete")
+        assert_equal(live / ".snapshots/v2", live)
 
 
 def users_copy_into_a_shared_directory():

@@ -331,6 +331,31 @@ def no_pass_removes_what_is_still_to_be_restored():
             assert_described(wanted, mirror.target)
 
 
+def an_abandoned_copy_stops_passes_only_until_one_has_accepted_it():
+    def abandon_a_copy():
+        (mirror.source / "slow").unlink(missing_ok=True)
+        with copying(c.root / "import", mirror.source, "--limit", "1k"):
+            wait_until((mirror.source / "slow").exists, 60, "half a copy")
+
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.root / "plain")
+        (c.root / "import").mkdir()
+        (c.root / "import/slow").write_bytes(os.urandom(MIB))
+        for name in "abcd":
+            (mirror.source / name).write_text(name)
+        mirror.run()
+        abandon_a_copy()
+        (mirror.source / "a").unlink()
+        mirror.refuses(6, "remove .cairn-copy")
+        mirror.run("--allow-empty")
+        (mirror.source / "b").unlink()
+        mirror.run()
+        assert_equal(mirror.source, mirror.target)
+        (mirror.source / "c").unlink()
+        abandon_a_copy()
+        mirror.refuses(6, "unfinished 'cairn copy'")
+
+
 def a_promotion_names_the_work_that_it_undoes():
     with cluster(**SMALL) as c:
         mirror = Mirror(c.mount / "data", c.mount / "copy")
@@ -461,6 +486,7 @@ if __name__ == "__main__":
          a_disk_that_is_full_to_the_last_block_takes_the_next_pass,
          no_pass_removes_what_is_still_to_be_restored, a_promotion_names_the_work_that_it_undoes,
          a_patch_that_cannot_fit_leaves_the_old_version_until_it_can,
+         an_abandoned_copy_stops_passes_only_until_one_has_accepted_it,
          a_pass_without_keep_leaves_the_retention_as_it_is,
          neither_an_old_copy_nor_a_directory_of_targets_is_taken_for_the_target,
          another_users_unfinished_copy_fails_no_pass,
