@@ -12,7 +12,6 @@
 #include "cli/files/change_text.h"
 #include "cli/files/mount_caller.h"
 #include "cli/verb.h"
-#include "namespace/snapshot_ids.h"
 
 namespace cairn::copying {
 namespace {
@@ -31,7 +30,7 @@ struct CopyVerbOptions {
 // `.snapshots` is never listed, so --delete leaves it alone.
 bool LiesInSnapshotOf(const Node& source, const Node& directory) {
   if (!IsOnCairn(directory)) return false;
-  const auto list = StatAt(directory.get(), std::string(kSnapshotsName)).value_or(std::nullopt);
+  const auto list = StatAt(directory.get(), ".snapshots").value_or(std::nullopt);
   return list && LiesIn(source, IdOf(*list));
 }
 
