@@ -23,6 +23,8 @@ Status MappedHoles::CheckQuotaHasSpace(const QuotaNeed& need, Duration patience)
   const Status spent = internal::StatusOf(SpendAllowance(mount_.metadata, need, deadline));
   const bool is_full =
       spent.code() == ErrorCode::kQuotaExceeded && deadline.Left() >= std::chrono::seconds(1);
+  // The rest of an older allowance could pay for a single page, which would end the overrun.
+  if (is_full) mount_.session.allowances().GiveUpRest(need);
   const absl::MutexLock lock(&mu_);
   if (is_full) overruns_[need.uid].directory = need.directory;
   const auto overrun = overruns_.find(need.uid);

@@ -170,6 +170,12 @@ std::optional<Charge> Allowances::TrySpend(const QuotaNeed& need) {
   return quotas ? Spend(need, *quotas) : std::nullopt;
 }
 
+void Allowances::GiveUpRest(const QuotaNeed& need) {
+  absl::MutexLock lock(&mu_);
+  if (need.session != session_) return;
+  for (const QuotaId quota : Known(need).value_or(QuotaIds())) accounts_[quota].GiveUpRest();
+}
+
 v1::TakeAllowancesRequest Allowances::RequestFor(const QuotaNeed& need, const QuotaIds& quotas) {
   v1::TakeAllowancesRequest request;
   request.set_session(need.session.value);

@@ -87,6 +87,8 @@ class Allowances {
   // Returns nullopt, and spends nothing, unless each of the quotas has enough left.
   std::optional<Charge> TrySpend(const QuotaNeed& need, const QuotaIds& quotas);
   std::optional<Charge> TrySpend(const QuotaNeed& need);
+  // Gives up what is left of the quotas that apply, so that the leader decides the next request.
+  void GiveUpRest(const QuotaNeed& need);
   // Asks for what is lacking. The changes that are queued now must be committed before it is sent.
   v1::TakeAllowancesRequest RequestFor(const QuotaNeed& need, const QuotaIds& quotas);
   // Takes the grants and spends from them. A quota that the reply lacks is removed from `quotas`.

@@ -77,6 +77,23 @@ TEST_F(AllowancesTest, NothingIsSpentOfAGrantFromBeforeANewEpochOrAGracesEnd) {
   EXPECT_FALSE(Spend(1));
 }
 
+TEST_F(AllowancesTest, ARestThatWasGivenUpIsReleasedAndNotSpent) {
+  v1::FindQuotasRequest asked;
+  asked.add_owners(kQuota.value);
+  asked.add_owners(QuotaId::OfGroup(0).value);
+  v1::FindQuotasResponse found;
+  found.mutable_quotas()->set_epoch(1);
+  found.set_directory(kRootInode.value);
+  found.add_owners(kQuota.value);
+  allowances_.Learn(allowances_.Ticket(), asked, found);
+  ASSERT_TRUE(Grant(allowances_.Ticket(), 100));
+  ASSERT_TRUE(allowances_.TrySpend(Need(1)));
+
+  allowances_.GiveUpRest(Need(1000));
+  EXPECT_FALSE(Spend(1));
+  EXPECT_EQ(allowances_.RequestFor(Need(1), {kQuota}).allowances(0).released().bytes(), 100u);
+}
+
 TEST_F(AllowancesTest, WhatAnEarlierProcessOrSessionHadIsNotSpentAgain) {
   ASSERT_TRUE(Grant(allowances_.Ticket(), 1010, 1000));
   EXPECT_FALSE(Spend(10));
