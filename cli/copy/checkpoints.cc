@@ -22,8 +22,9 @@ constexpr off_t kReserveBytes = 256 << 10;
 
 Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string& name) {
   // Every reader of the target may see whether a pass is unfinished.
-  if (::mkdirat(root.get(), name.c_str(), S_IRWXU | S_IXGRP | S_IXOTH) != 0 && errno != EEXIST)
-    return Fail(Status::FromErrno(errno, "cannot create " + name));
+  constexpr mode_t kMode = S_IRWXU | S_IXGRP | S_IXOTH;
+  const bool is_new = ::mkdirat(root.get(), name.c_str(), kMode) == 0;
+  if (!is_new && errno != EEXIST) return Fail(Status::FromErrno(errno, "cannot create " + name));
   StateDirectory state;
   Result<Node> directory = OpenAt(root.get(), name, O_RDONLY | O_DIRECTORY);
   if (!directory) {
@@ -32,6 +33,8 @@ Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string&
                 "or remove this directory)",
                 name, directory.error().message());
   }
+  if (is_new && (directory->status.st_mode & kMode) != kMode)
+    (void)::fchmod(directory->get(), kMode);  // The umask has narrowed it.
   state.directory_ = *std::move(directory);
   ASSIGN_OR_RETURN(state.lock_, OpenAt(state.directory_.get(), kLockName, O_RDWR | O_CREAT));
   state.FollowOwner(root);

@@ -3,11 +3,13 @@
 #include <fcntl.h>
 #include <sys/xattr.h>
 
+#include <cerrno>
 #include <cstdio>
 #include <utility>
 
 #include "cli/copy/file_data.h"
 #include "cli/copy/file_transfer.h"
+#include "cli/copy/mirror_marks.h"
 #include "cli/files/change_text.h"
 #include "common/mount_request.h"
 
@@ -94,9 +96,13 @@ Status FileCopier::LinkTo(const HardLinks::First& first, const Entry& entry) {
   Entry cleared = entry;
   RETURN_IF_ERROR(RemoveDirectoryInTheWay(cleared));
   RETURN_IF_ERROR(MakeEntry(cleared, [&](const std::string& name) {
-    return Check(::linkat(AT_FDCWD, file->ProcPath().c_str(), entry.directory->target.get(),
-                          name.c_str(), AT_SYMLINK_FOLLOW),
-                 "cannot create the hard link");
+    const int linked = ::linkat(AT_FDCWD, file->ProcPath().c_str(), entry.directory->target.get(),
+                                name.c_str(), AT_SYMLINK_FOLLOW);
+    if (linked == 0 || errno != EXDEV) return Check(linked, "cannot create the hard link");
+    return Status::Error(ErrorCode::kCrossDevice,
+                         "it is a hard link to {}, and a directory quota or a mount point lies "
+                         "between the two in the target",
+                         QuotedPath(first.path));
   }));
   if (!walk_.order.source_is_live) return OkStatus();
   ASSIGN_OR_RETURN(Node source, OpenAt(entry.directory->source.get(), entry.name, O_PATH));
@@ -191,6 +197,7 @@ Status FileCopier::RemoveDirectoryInTheWay(Entry& entry) {
   if (!entry.target || !S_ISDIR(entry.target->st_mode)) return OkStatus();
   const Node& directory = entry.directory->target;
   if (walk_.order.deletes) {
+    if (walk_.order.source_is_live) RETURN_IF_ERROR(CheckHoldsNoTarget(directory, entry.name));
     RETURN_IF_ERROR(RemoveTree(directory, entry.name));
     ++walk_.report.removed_files;
   } else if (::unlinkat(directory.get(), entry.name.c_str(), AT_REMOVEDIR) != 0) {

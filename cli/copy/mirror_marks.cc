@@ -34,6 +34,14 @@ std::optional<Node> FindTargetRoot(const Node& source) {
   });
 }
 
+Status RefuseTarget(const Node& target, const char* consequence) {
+  return Status::Error(ErrorCode::kNotEmpty,
+                       "{} is the target of a mirror, {} (promote it, or remove its {} if the "
+                       "mirror is gone)",
+                       QuotedPath(ReadLink(AT_FDCWD, target.ProcPath()).value_or("..")),
+                       consequence, kMirrorStateName);
+}
+
 }  // namespace
 
 Status CheckIsOutsidePass(const Node& source) {
@@ -77,12 +85,18 @@ Node HoldOffPasses(const Node& source) {
 
 Status CheckIsOutsideTargets(const Node& directory) {
   const std::optional<Node> target = FindAbove(directory, IsActiveTarget);
-  if (!target) return OkStatus();
-  return Status::Error(ErrorCode::kNotEmpty,
-                       "{} is the target of a mirror, whose next pass would remove this copy "
-                       "(promote it, or remove its {} if the mirror is gone)",
-                       QuotedPath(ReadLink(AT_FDCWD, target->ProcPath()).value_or("..")),
-                       kMirrorStateName);
+  return target ? RefuseTarget(*target, "whose next pass would remove this copy") : OkStatus();
+}
+
+Status CheckHoldsNoTarget(const Node& parent, const std::string& name) {
+  const Result<Node> directory = OpenAt(parent.get(), name, O_PATH | O_DIRECTORY);
+  if (!directory || directory->status.st_dev != parent.status.st_dev) return OkStatus();
+  for (const std::string& each : ListNames(*directory).value_or(std::vector<std::string>())) {
+    if (each == kMirrorStateName && IsActiveTarget(*directory))
+      return RefuseTarget(*directory, "so it is not removed");
+    RETURN_IF_ERROR(CheckHoldsNoTarget(*directory, each));
+  }
+  return OkStatus();
 }
 
 }  // namespace cairn::copying

@@ -19,4 +19,7 @@ Node HoldOffPasses(const Node& source);
 // would remove what is written there.
 Status CheckIsOutsideTargets(const Node& directory);
 
+// Fails if the entry is or contains a mirror's target that is not promoted.
+Status CheckHoldsNoTarget(const Node& parent, const std::string& name);
+
 }  // namespace cairn::copying

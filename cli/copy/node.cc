@@ -178,12 +178,14 @@ Status CheckResponds(const Node& directory) {
       "it is no longer accessible");
 }
 
-Status SaveFileAt(const Node& directory, const std::string& name, std::string_view contents) {
+Status SaveFileAt(const Node& directory, const std::string& name, std::string_view contents,
+                  bool is_public) {
   const std::string temporary = name + ".new";
   RETURN_IF_ERROR(RemoveTree(directory, temporary));
   ASSIGN_OR_RETURN(const Node file,
                    OpenAt(directory.get(), temporary, O_WRONLY | O_CREAT | O_EXCL));
   CopyOwner(directory, file);
+  if (is_public) (void)::fchmod(file.get(), S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH);
   while (!contents.empty()) {
     const ssize_t written = ::write(file.get(), contents.data(), contents.size());
     RETURN_IF_ERROR(Check(written, "cannot write"));

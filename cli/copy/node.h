@@ -80,8 +80,9 @@ uint64_t AvailableBytes(const Node& node);
 // Fails if the file system no longer answers, or the directory has gone.
 Status CheckResponds(const Node& directory);
 
-// Replaces a small file atomically and durably.
-Status SaveFileAt(const Node& directory, const std::string& name, std::string_view contents);
+// Replaces a small file atomically and durably. Only its owner can read it, unless it `is_public`.
+Status SaveFileAt(const Node& directory, const std::string& name, std::string_view contents,
+                  bool is_public = false);
 Result<std::optional<std::string>> LoadFileAt(const Node& directory, const std::string& name);
 
 }  // namespace cairn::copying

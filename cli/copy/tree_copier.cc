@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/copy/mirror_marks.h"
+
 namespace cairn::copying {
 namespace {
 
@@ -169,6 +171,9 @@ Status TreeCopier::HandleExtraNames(Directory& directory) {
   };
   ASSIGN_OR_RETURN(const std::vector<std::string> extra,
                    ListNames(directory.target, SIZE_MAX, is_extra));
+  const bool guards_targets = order.source_is_live && order.writes;
+  if (guards_targets && std::ranges::binary_search(extra, std::string(kMirrorStateName)))
+    RETURN_IF_ERROR(CheckIsOutsideTargets(directory.target));
   if (!has_common_name) directory.is_replaced = false;  // No old file can pass for a new one.
   if (order.source_is_live && !order.tuning.allows_empty && !extra.empty() &&
       LooksUnmounted(directory)) {
@@ -191,6 +196,11 @@ Status TreeCopier::HandleExtraNames(Directory& directory) {
     if (!order.deletes && !is_temporary) continue;
     if (order.writes && is_temporary && walk_.checkpoints->FindPartial(name)) {
       directory.partial_files.push_back(name);
+      continue;
+    }
+    const Status spared = guards_targets ? CheckHoldsNoTarget(directory.target, name) : OkStatus();
+    if (!spared.ok()) {
+      walk_.AddProblem(directory.PathOf(name), &directory.source.status, spared);
       continue;
     }
     if (!is_temporary) ++walk_.report.removed_files;

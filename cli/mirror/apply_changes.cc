@@ -31,7 +31,9 @@ Status RunStep(const Step& step, bool links, const Node& root, const Node& stagi
   const char* staged = step.staged_name.c_str();
   if (links) {
     const int linked = ::linkat(parent.get(), name.c_str(), staging.get(), staged, 0);
-    return linked != 0 && errno == EEXIST ? OkStatus() : Check(linked, "cannot link");
+    if (linked == 0 || (errno != EEXIST && errno != EXDEV)) return Check(linked, "cannot link");
+    if (errno == EXDEV) report.has_unstaged = true;
+    return OkStatus();
   }
   copying::GrantOwner(parent, S_IRWXU);
   if (step.staged_name.empty()) {
@@ -39,7 +41,10 @@ Status RunStep(const Step& step, bool links, const Node& root, const Node& stagi
     return copying::RemoveTree(parent, name);
   }
   if (S_ISDIR(node.status.st_mode)) copying::GrantOwner(node, S_IRWXU);
-  return Check(::renameat(parent.get(), name.c_str(), staging.get(), staged), "cannot rename");
+  const int renamed = ::renameat(parent.get(), name.c_str(), staging.get(), staged);
+  if (renamed == 0 || errno != EXDEV) return Check(renamed, "cannot rename");
+  report.has_unstaged = true;
+  return copying::RemoveTree(parent, name);
 }
 
 void RunSteps(std::span<const Step> steps, bool links, int jobs, const Node& root,
@@ -99,6 +104,7 @@ Status Attach(const ChangePlan& plan, copying::CopyOrder order, const Node& olde
               const Node& newer, MirrorTarget& target, copying::CopyReport& report) {
   ASSIGN_OR_RETURN(const Node staging, target.OpenStaging());
   PlaceStagedFiles(plan.root, target.root(), staging, order.tuning.jobs, report);
+  order.changes.visits_all |= report.has_unstaged;
   order.changes.root = &plan.root;
   order.changes.older_snapshot = &older;
   order.changes.staging = &staging;

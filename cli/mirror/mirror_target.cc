@@ -88,7 +88,8 @@ Status MirrorTarget::SaveState(TargetState state) const {
   state_directory_.FollowOwner(root_);
   if (cairn_) copying::CopyOwner(state_directory_.node(), marker_);
   const auto save = [&] {
-    return copying::SaveFileAt(state_directory_.node(), kStateFileName, FormatTargetState(state));
+    return copying::SaveFileAt(state_directory_.node(), kStateFileName, FormatTargetState(state),
+                               /*is_public=*/true);
   };
   Status saved = state_directory_.WithReserve(save);
   if (saved.code() == ErrorCode::kNoSpace && !state.distrusted.empty()) {

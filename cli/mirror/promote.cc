@@ -171,25 +171,40 @@ void PrintPromotion(const PromoteOptions& options, const TargetState& state,
                              LocalTime(state.published_time), DurationInWords(age));
 }
 
+// Of two promoted sites, passes go only from the one that was promoted last.
+Result<ExitCode> PromoteAgain(const PromoteOptions& options, TargetState state,
+                              const MirrorTarget& target, const Console& console) {
+  const int64_t first_time = std::exchange(state.promoted_time, SystemClock().WallNow().seconds);
+  RETURN_IF_ERROR(target.SaveState(state));
+  if (options.json) {
+    PrintPromotion(options, state, console);
+  } else {
+    console.out << fmt::format(
+        "{} is promoted, and accepts no more passes.\nIt was promoted before, at {}, so its files "
+        "are left as they are.\n",
+        QuotedPath(options.target), LocalTime(first_time));
+  }
+  return ExitCode::kOk;
+}
+
 }  // namespace
 
 Result<ExitCode> PromoteTarget(const PromoteOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(MirrorTarget target, MirrorTarget::Open(options.target));
   ASSIGN_OR_RETURN(TargetState state, LockToPromote(target));
-  if (state.promoted_time == 0) {
-    ASSIGN_OR_RETURN(const bool is_consistent, ReturnToPublished(options, state, target, console));
-    if (!is_consistent && !options.force) return Fail(RefuseInconsistent(state, target));
-    if (!is_consistent) RETURN_IF_ERROR(RevealStagedFiles(target, console));
-    if (!is_consistent && !state.was_changed)
-      ListUnfinishedFiles(target.root(), target.path(), console);
-    RETURN_IF_ERROR(target.ClearStaging());
-    RETURN_IF_ERROR(copying::RemoveTree(target.state_directory().node(), copying::kProgressName));
-    state.base = is_consistent ? state.published : 0;
-    state.pass = 0;
-    state.was_changed = false;
-    state.promoted_time = SystemClock().WallNow().seconds;
-    RETURN_IF_ERROR(target.SaveState(state));
-  }
+  if (state.promoted_time != 0) return PromoteAgain(options, state, target, console);
+  ASSIGN_OR_RETURN(const bool is_consistent, ReturnToPublished(options, state, target, console));
+  if (!is_consistent && !options.force) return Fail(RefuseInconsistent(state, target));
+  if (!is_consistent) RETURN_IF_ERROR(RevealStagedFiles(target, console));
+  if (!is_consistent && !state.was_changed)
+    ListUnfinishedFiles(target.root(), target.path(), console);
+  RETURN_IF_ERROR(target.ClearStaging());
+  RETURN_IF_ERROR(copying::RemoveTree(target.state_directory().node(), copying::kProgressName));
+  state.base = is_consistent ? state.published : 0;
+  state.pass = 0;
+  state.was_changed = false;
+  state.promoted_time = SystemClock().WallNow().seconds;
+  RETURN_IF_ERROR(target.SaveState(state));
   PrintPromotion(options, state, console);
   return ExitCode::kOk;
 }

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <cerrno>
 #include <cstdio>
 #include <memory>
 
@@ -31,7 +32,9 @@ class Placement {
  private:
   void Place(const Node& parent, const std::string& name, const Change& change) {
     if (!change.staged_name.empty()) {
+      errno = 0;
       report_.moved_files += copying::TakeStaged(change, staging_, parent, name);
+      if (errno == EXDEV) report_.has_unstaged = true;
     } else if (change.is_new) {
       (void)::mkdirat(parent.get(), name.c_str(), S_IRWXU);
     }

@@ -464,6 +464,83 @@ def a_patch_is_undone_if_its_source_is_unreadable():
         assert_equal(mirror.source, mirror.target)
 
 
+def hard_links_below_a_quota_of_the_target_are_mirrored_and_rolled_back():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        team = mirror.source / "team"
+        team.mkdir()
+        (team / "file").write_text("text")
+        mirror.run()
+        c.cairn("quota", "set", mirror.target / "team", "--bytes", "1G")
+        for change in (lambda: os.link(team / "file", team / "link"),
+                       lambda: os.rename(team / "link", team / "renamed")):
+            change()
+            mirror.run()
+            assert_equal(mirror.source, mirror.target)
+        (mirror.source / "outside").write_text("text")
+        mirror.run()
+        os.link(mirror.source / "outside", team / "inside")
+        mirror.refuses(7, "a directory quota or a mount point")
+        (team / "inside").unlink()
+        mirror.run()
+        published = describe(mirror.source)
+        (team / "renamed").unlink()
+        interrupt_a_pass(mirror)
+        cairn("mirror", "promote", mirror.target)
+        assert_described(published, mirror.target)
+
+
+def a_user_learns_that_roots_target_is_incomplete():
+    with cluster(**SMALL) as c, mounted("tmpfs", c.root / "disk", "-o", "size=4M") as disk:
+        mirror = Mirror(c.mount / "data", disk / "copy")
+        for directory in (mirror.source / "ada", c.mount / "home"):
+            directory.mkdir()
+            os.chown(directory, ADA, ADA)
+        (mirror.source / "ada/large").write_bytes(os.urandom(6 * MIB))
+        run("sh", "-c", 'umask 077; "$@"; [ $? = 7 ]', "-", binaries() / "cairn", "mirror", "run",
+            *mirror.words)
+        c.root.chmod(0o755)
+        fails(7, "whose last pass has failed", "copy", mirror.target / "ada", c.mount / "home/back",
+              user=ADA)
+        fails(6, "is the target of a mirror", "copy", c.mount / "home", mirror.target / "ada/new",
+              user=ADA)
+
+
+def a_copy_above_a_target_leaves_it_alone():
+    with cluster(**SMALL) as c:
+        (c.root / "disk/below").mkdir(parents=True)
+        mirror = Mirror(c.mount / "data", c.root / "disk/below/copy")
+        (mirror.source / "file").write_text("text")
+        mirror.run()
+        for directory in ("other", "below/copy"):
+            (c.root / "new" / directory).mkdir(parents=True)
+            (c.root / "new" / directory / "file").write_text("new")
+            fails(7, "is the target of a mirror", "copy", c.root / "new", c.root / "disk",
+                  "--delete")
+            assert_equal(mirror.source, mirror.target)
+        (c.root / "flat").mkdir()
+        (c.root / "flat/below").write_text("a file in place of the directory")
+        fails(7, "is the target of a mirror", "copy", c.root / "flat", c.root / "disk", "--delete")
+        mirror.run()
+
+
+def a_second_promotion_protects_the_copy_after_an_abandoned_failback():
+    with cluster(**SMALL) as c:
+        there = Mirror(c.mount / "old", c.mount / "new")
+        (there.source / "file").write_text("old")
+        there.run()
+        cairn("mirror", "promote", there.target)
+        back = Mirror(there.target, there.source)
+        back.run("--rollback")
+        failed_back = result_of("mirror", "promote", there.source)["promoted_time"]
+        wait_until(lambda: time.time() > failed_back + 1, 5, "the next second")
+        assert "promoted before" in cairn("mirror", "promote", there.target).stdout
+        (there.target / "file").write_text("new work")
+        there.refuses(6, "it was promoted", "--rollback")
+        back.run("--rollback")
+        assert (there.source / "file").read_text() == "new work"
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -494,4 +571,7 @@ if __name__ == "__main__":
          a_patch_is_undone_if_its_source_is_unreadable,
          a_target_at_its_quota_takes_the_next_pass,
          a_cluster_that_its_history_or_a_patch_has_filled_recovers,
+         hard_links_below_a_quota_of_the_target_are_mirrored_and_rolled_back,
+         a_user_learns_that_roots_target_is_incomplete, a_copy_above_a_target_leaves_it_alone,
+         a_second_promotion_protects_the_copy_after_an_abandoned_failback,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)
