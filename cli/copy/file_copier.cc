@@ -156,6 +156,7 @@ Result<bool> FileCopier::HasSameContents(const Entry& entry) {
     return true;
   }
   ASSIGN_OR_RETURN(const Node original, OpenAt(from, entry.name, O_RDONLY | O_NONBLOCK));
+  if (walk_.order.writes && walk_.order.source_is_live) CleanMappedPages(original);
   const Result<Node> copy = OpenAt(to, entry.name, O_RDONLY | O_NONBLOCK);
   if (!copy && walk_.order.writes) return false;
   RETURN_IF_ERROR(copy);

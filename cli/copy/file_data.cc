@@ -6,6 +6,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <memory>
 #include <span>
 
@@ -187,6 +188,12 @@ Result<ByteRanges> FindChangedRanges(const Node& older, const Node& newer) {
     offset = end;
   }
   return changed;
+}
+
+void CleanMappedPages(const Node& file) {
+  constexpr time_t kMaxDirtySeconds = 600;
+  if (::time(nullptr) - file.status.st_ctim.tv_sec > kMaxDirtySeconds) return;
+  (void)::sync_file_range(file.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
 }
 
 }  // namespace cairn::copying

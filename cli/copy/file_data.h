@@ -34,4 +34,8 @@ Result<bool> HasSameRange(const Node& source, const Node& target, Range range,
 // the older one has the size of the newer one. It reads no data.
 Result<ByteRanges> FindChangedRanges(const Node& older, const Node& newer);
 
+// A store to a dirty mapped page changes no time, so a later copy would miss it. This starts the
+// writeback of a recently changed file, after which the next store does change its times.
+void CleanMappedPages(const Node& file);
+
 }  // namespace cairn::copying

@@ -93,6 +93,7 @@ class Transfer {
   // Opens both files, and returns what has to be copied.
   Result<ByteRanges> Open() {
     ASSIGN_OR_RETURN(source_, OpenRegular(entry_.directory->source.get(), entry_.name, O_RDONLY));
+    if (walk_.order.source_is_live) CleanMappedPages(source_);
     version_ = VersionOf(entry_.name, source_.status);
     ByteRanges all = ByteRanges().Complement(SizeOf(source_.status));
     if (walk_.order.clones && is_large()) {  // Only a new file can be a clone.

@@ -18,6 +18,13 @@ namespace {
 
 constexpr uint64_t kMaxStateFileBytes = 64u << 20;
 
+// A bind mount may have the device number of its parent.
+bool IsMountPoint(const Node& directory) {
+  struct statx status{};
+  return ::statx(directory.get(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &status) == 0 &&
+         (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
 Result<Node> OpenNode(int directory, const std::string& name, int flags, mode_t new_mode = 0) {
   flags |= O_CLOEXEC | O_NOCTTY;
   const bool only_reads = (flags & (O_ACCMODE | O_PATH)) == O_RDONLY;
@@ -130,7 +137,7 @@ Status RemoveTree(const Node& directory, const std::string& name) {
   if (::unlinkat(directory.get(), name.c_str(), 0) == 0 || errno == ENOENT) return OkStatus();
   if (errno != EISDIR) return Status::FromErrno(errno, "cannot remove");
   ASSIGN_OR_RETURN(const Node below, OpenAt(directory.get(), name, O_PATH | O_DIRECTORY));
-  if (below.status.st_dev != directory.status.st_dev)
+  if (below.status.st_dev != directory.status.st_dev || IsMountPoint(below))
     return {ErrorCode::kInUse, "cannot remove: another file system is mounted there"};
   GrantOwner(below, S_IRWXU);
   ASSIGN_OR_RETURN(const std::vector<std::string> names, ListNames(below));

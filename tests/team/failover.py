@@ -32,7 +32,7 @@ def harmful_pass(cairn: pathlib.Path, source: pathlib.Path, target: pathlib.Path
                        find . -type f -exec shred -n1 -s100 {} +
                        find . -type f -name '*1*' -delete""", source, check=False)
     (source / "slow").write_bytes(bytes(32 << 20))
-    run(cairn, "sync", source)
+    run(cairn, "sync", source / "slow")  # Other files may have lost writes in a blackout.
     words = [cairn, "mirror", "run", source, "site2", target, "--limit", "50k"]
     with subprocess.Popen(words) as copier:
         try:

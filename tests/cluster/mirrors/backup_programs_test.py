@@ -137,8 +137,27 @@ def tar_archives_what_a_failed_pass_has_missed():
         assert os.getxattr(c.mount / "from-tar/link", "user.note") == b"kept"
 
 
+def tar_restores_swapped_directories():
+    back_up, restore = (script for script in scripts_of("mirrors.md")
+                        if re.search(r"^ *tar ", script, re.M))
+    with cluster(**SMALL) as c:
+        top, tapes = c.mount / "projects", c.root / "tapes"
+        tapes.mkdir()
+        for name in ("current", "next", "old"):
+            (top / name / "below").mkdir(parents=True)
+            (top / name / "below/file").write_text(name)
+        places = {"/mnt/cairn": c.mount, "/srv/tapes": tapes}
+        for change in (":", "mv current t; mv next current; mv t next", "rm -r old; mv next old"):
+            run("sh", "-ec", f"cd {top}; {change}")
+            cairn("sync", top)
+            wait_until(lambda end=time.time() + 2: time.time() > end, 10, "the margin to pass")
+            run_script(back_up, places)
+        run_script(restore, places)
+        run("diff", "-r", top, c.mount / "from-tar")
+
+
 if __name__ == "__main__":
     main(restic_reads_only_changed_files_and_restores_from_s3,
          borg_reads_only_changed_files_and_restores,
          tar_archives_no_unchanged_file_and_misses_no_change,
-         tar_archives_what_a_failed_pass_has_missed)
+         tar_archives_what_a_failed_pass_has_missed, tar_restores_swapped_directories)

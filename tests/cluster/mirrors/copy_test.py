@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import mmap
 import os
 import pathlib
 import random
@@ -405,6 +406,39 @@ def a_million_files_need_little_memory():
             run("umount", source)
 
 
+def nothing_is_removed_from_a_bind_mount():
+    with tempfile.TemporaryDirectory() as top:
+        source, target, precious = (pathlib.Path(top, name) for name in ("a", "b", "precious"))
+        for directory in (source, target, precious):
+            directory.mkdir()
+            (directory / "file").touch()
+        (target / "bound").mkdir()
+        run("mount", "--bind", precious, target / "bound")
+        try:
+            fails(7, "another file system is mounted there", "copy", source, target, "--delete")
+        finally:
+            run("umount", target / "bound")
+        assert os.listdir(precious) == ["file"]
+
+
+def a_second_store_to_a_mapped_page_is_copied():
+    with tempfile.TemporaryDirectory() as top:
+        disk, target = pathlib.Path(top, "disk"), pathlib.Path(top, "copy")
+        run("mkfs.ext4", "-q", f"{top}/image", "16M")
+        disk.mkdir()
+        mount_image(f"{top}/image", disk)
+        try:
+            (disk / "db").write_bytes(bytes(1000))
+            with open(disk / "db", "r+b") as file, mmap.mmap(file.fileno(), 0) as mapping:
+                for text in (b"first", b"final"):
+                    mapping[:5] = text
+                    wait_until(lambda end=time.time() + 0.1: time.time() > end, 5, "a clock tick")
+                    cairn("copy", disk, target)
+                    assert (target / "db").read_bytes()[:5] == text
+        finally:
+            run("umount", disk)
+
+
 if __name__ == "__main__":
     main(everything_arrives_and_a_second_run_copies_only_changes,
          repeated_copies_follow_random_changes, the_removal_of_a_link_hides_no_change,
@@ -424,4 +458,5 @@ if __name__ == "__main__":
          what_cannot_be_copied_is_listed_and_the_rest_arrives,
          an_ordinary_user_copies_read_only_trees, no_link_in_the_target_leads_out_of_it,
          a_file_that_changes_meanwhile_is_named, a_copy_ends_when_its_mount_dies_and_then_resumes,
+         nothing_is_removed_from_a_bind_mount, a_second_store_to_a_mapped_page_is_copied,
          a_million_files_need_little_memory)
