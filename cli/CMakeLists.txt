@@ -28,7 +28,7 @@ cairn_library(cairn_cli
     mirror/admission.cc mirror/apply_changes.cc mirror/backup_command.cc mirror/cairn_directory.cc
     mirror/change_plan.cc mirror/child_command.cc mirror/copy_pass.cc mirror/mirror_settings.cc
     mirror/mirror_target.cc mirror/mirror_verbs.cc mirror/promote.cc mirror/target_changes.cc
-    mirror/target_state.cc mirror/verify.cc mirror/foreign_files.cc mirror/staging.cc
+    mirror/target_state.cc mirror/verify.cc mirror/foreign_files.cc mirror/staging.cc mirror/incomplete_files.cc
     dev/clients.cc dev/dev_add.cc dev/dev_cluster.cc dev/dev_down.cc dev/dev_fault.cc
     dev/dev_signal.cc dev/dev_start.cc dev/dev_up.cc dev/free_ports.cc dev/metaservers.cc
     dev/process.cc dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc

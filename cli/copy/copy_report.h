@@ -44,9 +44,9 @@ class CopyReport {
   std::atomic<uint64_t> differences = 0;
   std::atomic<uint64_t> problems = 0;
   std::atomic<bool> lacks_space = false;  // That has caused a problem.
-  // A directory quota or a mount point has kept a file from entering or leaving the staging
-  // directory. It is copied instead, and only a whole walk finds its other names.
-  std::atomic<bool> has_unstaged = false;
+  // The known changes are not enough. A file was emptied, or a directory quota or a mount point
+  // has kept one out of the staging directory, so that its other names have to be found.
+  std::atomic<bool> needs_whole_walk = false;
 
  private:
   const Console& console_;

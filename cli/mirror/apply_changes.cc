@@ -11,6 +11,7 @@
 #include "cli/copy/copy_run.h"
 #include "cli/copy/work_stack.h"
 #include "cli/files/change_text.h"
+#include "cli/mirror/incomplete_files.h"
 #include "cli/mirror/staging.h"
 #include "common/hash.h"
 
@@ -32,7 +33,7 @@ Status RunStep(const Step& step, bool links, const Node& root, const Node& stagi
   if (links) {
     const int linked = ::linkat(parent.get(), name.c_str(), staging.get(), staged, 0);
     if (linked == 0 || (errno != EEXIST && errno != EXDEV)) return Check(linked, "cannot link");
-    if (errno == EXDEV) report.has_unstaged = true;
+    if (errno == EXDEV) report.needs_whole_walk = true;
     return OkStatus();
   }
   copying::GrantOwner(parent, S_IRWXU);
@@ -43,7 +44,7 @@ Status RunStep(const Step& step, bool links, const Node& root, const Node& stagi
   if (S_ISDIR(node.status.st_mode)) copying::GrantOwner(node, S_IRWXU);
   const int renamed = ::renameat(parent.get(), name.c_str(), staging.get(), staged);
   if (renamed == 0 || errno != EXDEV) return Check(renamed, "cannot rename");
-  report.has_unstaged = true;
+  report.needs_whole_walk = true;
   return copying::RemoveTree(parent, name);
 }
 
@@ -104,7 +105,7 @@ Status Attach(const ChangePlan& plan, copying::CopyOrder order, const Node& olde
               const Node& newer, MirrorTarget& target, copying::CopyReport& report) {
   ASSIGN_OR_RETURN(const Node staging, target.OpenStaging());
   PlaceStagedFiles(plan.root, target.root(), staging, order.tuning.jobs, report);
-  order.changes.visits_all |= report.has_unstaged;
+  order.changes.visits_all |= report.needs_whole_walk;
   order.changes.root = &plan.root;
   order.changes.older_snapshot = &older;
   order.changes.staging = &staging;
@@ -137,6 +138,7 @@ Status RollBack(const v1::SnapshotInfo& earlier, const v1::SnapshotInfo& present
   order.distrusts = [&](const std::string&, const copying::Stat& source) {
     return !diff.is_complete || linked.contains(source.st_ino);
   };
+  EmptyIncompleteFiles(target, report);
   RETURN_IF_ERROR(Detach(plan, tuning.jobs, target, report));
   RETURN_IF_ERROR(Attach(plan, order, current, wanted, target, report));
   if (report.problems == 0) return target.ClearStaging();

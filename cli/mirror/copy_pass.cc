@@ -12,6 +12,7 @@
 #include "cli/files/change_text.h"
 #include "cli/mirror/apply_changes.h"
 #include "cli/mirror/child_command.h"
+#include "cli/mirror/incomplete_files.h"
 #include "cli/mirror/passes.h"
 #include "cli/mirror/staging.h"
 #include "cli/mirror/target_changes.h"
@@ -73,7 +74,7 @@ class Pass {
   }
 
   Result<ExitCode> Start(bool visits_all) {
-    visits_all_ = visits_all || !state_.is_clean();
+    visits_all_ = visits_all || !state_.is_clean() || (options_.rolls_back && !target_.cairn());
     RETURN_IF_ERROR(ReleaseAllButBase());
     ASSIGN_OR_RETURN(const v1::SnapshotInfo snapshot,
                      mirror_.source.TakeFor(mirror_.name(), TimeForName()));
@@ -121,6 +122,7 @@ class Pass {
   }
 
   Result<ExitCode> Run(const v1::SnapshotInfo& snapshot, const Node& newer) {
+    if (visits_all_ || options_.rolls_back) EmptyIncompleteFiles(target_, report_);
     ASSIGN_OR_RETURN(staging_, target_.OpenStaging());
     ASSIGN_OR_RETURN(left_in_staging_, ListStagedFiles(staging_));
     RETURN_IF_ERROR(Copy(snapshot, newer));

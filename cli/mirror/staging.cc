@@ -34,7 +34,7 @@ class Placement {
     if (!change.staged_name.empty()) {
       errno = 0;
       report_.moved_files += copying::TakeStaged(change, staging_, parent, name);
-      if (errno == EXDEV) report_.has_unstaged = true;
+      if (errno == EXDEV) report_.needs_whole_walk = true;
     } else if (change.is_new) {
       (void)::mkdirat(parent.get(), name.c_str(), S_IRWXU);
     }

@@ -145,7 +145,8 @@ cairn_cluster_test(mirror_slow full 3 SCALES SCRIPT mirror CASES
   a_dead_mirror_shows_in_health_df_and_metrics)
 cairn_cluster_test(mirror ci 3 SCALES)
 cairn_cluster_test(mirror_target_slow full 2 SCRIPT mirror_target CASES
-  a_cluster_that_its_history_or_a_patch_has_filled_recovers)
+  a_cluster_that_its_history_or_a_patch_has_filled_recovers
+  a_file_that_has_lost_writes_does_not_block_the_failover)
 cairn_cluster_test(mirror_target ci 2)
 cairn_cluster_test(second_site ci 1)
 

@@ -9,6 +9,7 @@ from mirrors.copy_test import SMALL, copying, mounted
 from mirrors.mirror_test import Mirror, kept_before, snapshots_of, two_sites
 from mirrors.trees import (ADA, MIB, assert_described, assert_equal, cairn, describe, fails,
                            keeping_times, overwrite, overwrite_unnoticed, result_of)
+from users.incomplete_files_test import host_beside_servers
 
 
 def interrupt_a_pass(mirror):
@@ -541,6 +542,34 @@ def a_second_promotion_protects_the_copy_after_an_abandoned_failback():
         assert (there.source / "file").read_text() == "new work"
 
 
+def a_file_that_has_lost_writes_does_not_block_the_failover():
+    with host_beside_servers() as (c, point, cut_power):
+        mirror = Mirror(point / "data", point / "copy")
+        for name in ("db", "old"):
+            (mirror.source / name).write_bytes(os.urandom(MIB))
+        mirror.run()
+        published = describe(mirror.source)
+        (mirror.source / "old").rename(mirror.source / "new")
+        interrupt_a_pass(mirror)
+        cairn("sync", point)
+        overwrite(mirror.target / "db", 0, bytes(MIB))
+        cut_power()
+        assert "db" in cairn("sync", "--list-incomplete", mirror.target, check=False).stdout
+        cairn("mirror", "promote", mirror.target)
+        assert_described(published, mirror.target)
+        cairn("sync", mirror.target)
+
+
+def a_rollback_repairs_a_plain_target():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.root / "plain")
+        run("sh", "-ec", f"cd {mirror.source}; mkdir d; echo 1 >d/changed; echo 2 >d/removed")
+        mirror.run()
+        run("sh", "-ec", f"cd {mirror.target}/d; echo damaged >changed; mv removed extra")
+        mirror.run("--rollback")
+        assert_equal(mirror.source, mirror.target)
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -574,4 +603,6 @@ if __name__ == "__main__":
          hard_links_below_a_quota_of_the_target_are_mirrored_and_rolled_back,
          a_user_learns_that_roots_target_is_incomplete, a_copy_above_a_target_leaves_it_alone,
          a_second_promotion_protects_the_copy_after_an_abandoned_failback,
+         a_file_that_has_lost_writes_does_not_block_the_failover,
+         a_rollback_repairs_a_plain_target,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)
