@@ -9,6 +9,7 @@
 #include <mutex>
 #include <utility>
 
+#include "cairn/v1/mirrors.pb.h"
 #include "client/chunks/own_host.h"
 #include "client/chunks/token_renewal.h"
 #include "client/file_operations.h"
@@ -52,6 +53,14 @@ constexpr Duration kSyncAfterHandover = std::chrono::seconds(1);
 constexpr Duration kAccessTimesTimeout = std::chrono::seconds(2);
 constexpr Duration kLastMarksTimeout = std::chrono::seconds(1);
 constexpr Duration kCloseSessionTimeout = std::chrono::seconds(5);
+
+// The snapshots of a mirror's backup commands all have one name (decision 0069).
+bool ReusesSnapshotName(uint32_t method, std::string_view bytes) {
+  v1::AdvanceMirrorRequest request;
+  return method == v1::FILES_ADVANCE_MIRROR &&
+         request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
+         request.has_take() && request.take().suffix().empty();
+}
 
 bool Lags(const MountOptions& options) {
   return options.buffers.consistency.level != Consistency::kStrong;
@@ -420,6 +429,11 @@ class Mount final : public MountedFileSystem {
   }
   void CallFiles(const Identity& who, const CallOrigin& origin, uint32_t method,
                  std::string_view request, const FileCalls::Done& done) override {
+    if (MayLag() && ReusesSnapshotName(method, request)) {
+      return done(Fail(ErrorCode::kInvalidArgument,
+                       "backup commands require a mount with consistency=strong, because this one "
+                       "could show them the previous snapshot"));
+    }
     const auto admit = [&] { return internal::StatusOf(parts_.Admit(who)); };
     const auto finish = [this, method, done](Result<std::string> reply) {
       if (method == v1::FILES_REMOVE_SNAPSHOT) near_full_.NoteRelease();

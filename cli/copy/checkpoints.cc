@@ -68,8 +68,7 @@ void StateDirectory::Reserve() const {
 
 Status StateDirectory::WithReserve(const std::function<Status()>& change) const {
   Status status = change();
-  if (status.code() != ErrorCode::kNoSpace || ::unlinkat(directory_.get(), kReserveName, 0) != 0)
-    return status;
+  if (!IsLackOfSpace(status) || ::unlinkat(directory_.get(), kReserveName, 0) != 0) return status;
   (void)::syncfs(directory_.get());  // Some file systems free the space only then.
   status = change();
   Reserve();

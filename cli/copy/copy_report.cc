@@ -9,16 +9,13 @@
 
 namespace cairn::copying {
 
-bool IsLackOfSpace(const Status& failure) {
-  return failure.code() == ErrorCode::kNoSpace || failure.code() == ErrorCode::kQuotaExceeded;
-}
-
 CopyReport::CopyReport(const Console& console, bool json)
     : console_(console), json_(json), progress_(console, clock_, json) {}
 
 void CopyReport::AddProblem(const std::string& path, const Status& cause) {
   ++problems;
-  if (IsLackOfSpace(cause)) lacks_space = true;
+  if (cause.code() == ErrorCode::kNoSpace) lacks_space = true;
+  if (cause.code() == ErrorCode::kQuotaExceeded) exceeds_quota = true;
   std::string text = cause.message();
   if (cause.code() == ErrorCode::kAccessDenied && ::geteuid() == 0)
     text += " (is root squashed on this mount?)";

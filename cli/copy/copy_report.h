@@ -13,8 +13,6 @@
 
 namespace cairn::copying {
 
-bool IsLackOfSpace(const Status& failure);
-
 class CopyReport {
  public:
   enum class Difference { kMissing, kContents, kAttributes, kExtra };
@@ -43,7 +41,9 @@ class CopyReport {
   std::atomic<uint64_t> removed_files = 0;  // A directory counts once with all that is in it.
   std::atomic<uint64_t> differences = 0;
   std::atomic<uint64_t> problems = 0;
-  std::atomic<bool> lacks_space = false;  // That has caused a problem.
+  // These have caused a problem.
+  std::atomic<bool> lacks_space = false;
+  std::atomic<bool> exceeds_quota = false;
   // The known changes are not enough. A file was emptied, or a directory quota or a mount point
   // has kept one out of the staging directory, so that its other names have to be found.
   std::atomic<bool> needs_whole_walk = false;

@@ -57,6 +57,7 @@ Status Check(int64_t result, std::string_view what) {
   const int error = errno;
   Status status = Status::FromErrno(error, what);
   if (error == EOPNOTSUPP) return {ErrorCode::kNotSupported, status.message()};
+  if (error == EDQUOT) return {ErrorCode::kQuotaExceeded, status.message()};
   return error == ENODATA ? Status(ErrorCode::kNoData, status.message()) : status;
 }
 

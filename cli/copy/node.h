@@ -49,6 +49,10 @@ struct Node {
 // Returns the error of a system call that has returned `result`.
 Status Check(int64_t result, std::string_view what);
 
+inline bool IsLackOfSpace(const Status& failure) {
+  return failure.code() == ErrorCode::kNoSpace || failure.code() == ErrorCode::kQuotaExceeded;
+}
+
 // Opens a directory that the user has named, and so follows symbolic links.
 Result<Node> OpenRoot(const std::string& path);
 // Reading does not change the access time, if the caller may ask for that.

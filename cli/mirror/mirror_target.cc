@@ -92,7 +92,7 @@ Status MirrorTarget::SaveState(TargetState state) const {
                                /*is_public=*/true);
   };
   Status saved = state_directory_.WithReserve(save);
-  if (saved.code() == ErrorCode::kNoSpace && !state.distrusted.empty()) {
+  if (copying::IsLackOfSpace(saved) && !state.distrusted.empty()) {
     state.distrusted.clear();
     state.distrusts_all = true;
     saved = state_directory_.WithReserve(save);

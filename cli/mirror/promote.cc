@@ -81,7 +81,12 @@ Status UndoPass(const v1::SnapshotInfo& published, TargetState state, const Prom
     Status undone =
         RollBack(published, present, options.tuning, target, report, /*clones=*/attempt > 1);
     if (undone.ok()) return undone;
-    if (!report.lacks_space && !copying::IsLackOfSpace(undone)) return undone;
+    // Neither clones nor fewer snapshots help with a quota.
+    if (report.exceeds_quota || undone.code() == ErrorCode::kQuotaExceeded) {
+      return Status::Error(undone.code(), "{}: raise or remove the target's quota, and try again",
+                           undone.message());
+    }
+    if (!report.lacks_space && undone.code() != ErrorCode::kNoSpace) return undone;
     if (attempt == 1) {
       report.Say("trying again with clones, which need less space");
       continue;

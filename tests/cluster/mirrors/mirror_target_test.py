@@ -9,6 +9,7 @@ from mirrors.copy_test import SMALL, copying, mounted
 from mirrors.mirror_test import Mirror, kept_before, snapshots_of, two_sites
 from mirrors.trees import (ADA, MIB, assert_described, assert_equal, cairn, describe, fails,
                            keeping_times, overwrite, overwrite_unnoticed, result_of)
+from mounts.accepted_writes_test import extra_mount
 from users.incomplete_files_test import host_beside_servers
 
 
@@ -570,6 +571,25 @@ def a_rollback_repairs_a_plain_target():
         assert_equal(mirror.source, mirror.target)
 
 
+def a_lagging_mount_runs_no_backup_command():
+    with cluster(**SMALL) as c, extra_mount(c, "ro,consistency=bounded:60s") as (lagging, _):
+        cairn("mirror", "add", c.mount, "m")
+        fails(2, "consistency=strong", "mirror", "run", lagging, "m", "--", "true")
+
+
+def a_quota_that_stops_a_promotion_costs_no_snapshot():
+    with cluster(**SMALL) as c:
+        mirror = Mirror(c.mount / "data", c.mount / "copy")
+        (mirror.source / "team").mkdir()
+        (mirror.source / "team/file").write_bytes(os.urandom(3 * MIB))
+        mirror.run()
+        (mirror.target / "team/file").unlink()
+        (mirror.target / "work").write_text("work")
+        c.cairn("quota", "set", mirror.target / "team", "--bytes", "1M")
+        fails(1, "the target's quota", "mirror", "promote", mirror.target, "--force")
+        assert (kept_before("promote", mirror.target) / "work").read_text() == "work"
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -604,5 +624,6 @@ if __name__ == "__main__":
          a_user_learns_that_roots_target_is_incomplete, a_copy_above_a_target_leaves_it_alone,
          a_second_promotion_protects_the_copy_after_an_abandoned_failback,
          a_file_that_has_lost_writes_does_not_block_the_failover,
-         a_rollback_repairs_a_plain_target,
+         a_rollback_repairs_a_plain_target, a_lagging_mount_runs_no_backup_command,
+         a_quota_that_stops_a_promotion_costs_no_snapshot,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)
