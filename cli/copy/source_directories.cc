@@ -10,6 +10,7 @@
 
 #include "cli/files/local_file.h"
 #include "common/hash.h"
+#include "common/shown_inode.h"
 
 namespace cairn::copying {
 namespace {
@@ -23,6 +24,10 @@ bool HasStableInodes(const Node& root) {
   if (::fstatfs(root.get(), &info) != 0) return false;
   if (info.f_type == FUSE_SUPER_MAGIC) return IsOnCairn(root);
   return info.f_type != MSDOS_SUPER_MAGIC && info.f_type != EXFAT_SUPER_MAGIC;
+}
+
+bool IsOfInodeSeries(uint64_t shown) {
+  return ToShownInode(FromShownInode(shown)) != shown;
 }
 
 // $HOME may be another user's under sudo. No other thread runs yet.
@@ -44,7 +49,8 @@ Result<Node> OpenCacheDirectory() {
 }  // namespace
 
 SourceDirectories::SourceDirectories(const Node& source_root, const Node& target_root, bool writes)
-    : is_snapshot_(source_root.status.st_ino >= kFirstInodeInSnapshots && IsOnCairn(source_root)) {
+    : is_snapshot_(source_root.status.st_ino >= kFirstInodeInSnapshots && IsOnCairn(source_root)),
+      is_of_series_(is_snapshot_ && IsOfInodeSeries(source_root.status.st_ino)) {
   if (!target_root.descriptor.is_open() || !HasStableInodes(source_root)) return;
   const Result<std::string> target = ReadLink(AT_FDCWD, target_root.ProcPath());
   const Result<Node> cache = OpenCacheDirectory();
@@ -66,6 +72,7 @@ uint64_t SourceDirectories::NumberOf(const Stat& directory, const Stat& parent) 
 
 SourceDirectories::Origin SourceDirectories::Compare(const std::string& path,
                                                      uint64_t number) const {
+  if (is_of_series_ && path.empty()) return Origin::kOther;
   const absl::MutexLock lock(&mu_);
   const auto found = records_.find(NameHash(path));
   if (found == records_.end()) return Origin::kUnknown;

@@ -39,6 +39,7 @@ class SourceDirectories {
   void Append(const std::string& path, uint64_t number) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const bool is_snapshot_;
+  const bool is_of_series_;  // All snapshots of a backup command have the same inode numbers.
   mutable absl::Mutex mu_;
   Node file_ ABSL_GUARDED_BY(mu_);  // Open if records are appended.
   DirectoryRecords records_ ABSL_GUARDED_BY(mu_);

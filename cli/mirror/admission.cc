@@ -69,6 +69,23 @@ std::optional<std::string> FindOtherTarget(const Mirror& mirror, const Node& dir
   return std::nullopt;
 }
 
+// The way back from a failover overwrites the old site, so a slip there must not pass.
+Status CheckWayBack(const Mirror& mirror, const MirrorTarget& target, bool rolls_back) {
+  const auto own = LoadTargetState(mirror.source.node()).value_or(std::nullopt);
+  if (!own) return OkStatus();
+  if (own->promoted_time == 0 && target.cairn() != nullptr && own->source == target.cairn()->id()) {
+    return {ErrorCode::kNotEmpty,
+            "the source is still a mirror of it: run 'cairn mirror promote' on the source first"};
+  }
+  if (own->promoted_time == 0 || target.cairn() != nullptr || !rolls_back || HasTarget(mirror))
+    return OkStatus();
+  ASSIGN_OR_RETURN(const bool is_empty, copying::IsEmptyRoot(target.root()));
+  if (!is_empty) return OkStatus();
+  return {ErrorCode::kNotEmpty,
+          "it is empty and not on Cairn, so it is not the site that has failed: check that it is "
+          "mounted, or omit --rollback to start a new copy here"};
+}
+
 Status CheckState(const Mirror& mirror, const MirrorTarget& target, bool rolls_back) {
   ASSIGN_OR_RETURN(const std::optional<TargetState> state, LoadTargetState(target.root()));
   if (state && state->promoted_time != 0) {
@@ -167,6 +184,7 @@ Status CheckAdmission(const Mirror& mirror, const MirrorTarget& target, bool rol
   const Result<Node> parent = copying::OpenAt(target.root().get(), "..", O_PATH);
   if (parent && copying::IdOf(parent->status) != copying::IdOf(target.root().status))
     RETURN_IF_ERROR(target.WithPath(copying::CheckIsOutsideTargets(*parent)));
+  RETURN_IF_ERROR(target.WithPath(CheckWayBack(mirror, target, rolls_back)));
   return target.WithPath(CheckState(mirror, target, rolls_back));
 }
 

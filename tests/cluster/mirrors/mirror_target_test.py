@@ -590,6 +590,34 @@ def a_quota_that_stops_a_promotion_costs_no_snapshot():
         assert (kept_before("promote", mirror.target) / "work").read_text() == "work"
 
 
+def the_way_back_needs_a_promoted_source_and_a_mounted_site():
+    with cluster(**SMALL) as c:
+        there = Mirror(c.mount / "old", c.mount / "new")
+        (there.source / "file").write_text("text")
+        there.run()
+        Mirror(there.target, there.source).refuses(6, "on the source first", "--rollback")
+        cairn("mirror", "promote", there.target)
+        unmounted = Mirror(there.target, c.root / "mount-point")
+        unmounted.refuses(6, "check that it is mounted", "--rollback")
+        assert not unmounted.target.exists()
+        unmounted.run()
+
+
+def a_copy_as_a_backup_command_compares_all_files_after_a_problem():
+    with cluster(**SMALL) as c:
+        top, copy = c.mount / "data", c.root / "copy"
+        (top / "below").mkdir(parents=True)
+        (top / "large").write_bytes(os.urandom(MIB))
+        (top / "below/file").write_text("text")
+        cairn("mirror", "add", top, "m")
+        words = ("mirror", "run", top, "m", "--", "sh", "-c")
+        hidden_change = f"echo -n next >{top}/below/file; touch -r below/file {top}/below/file"
+        limited = f"trap '' XFSZ; ulimit -f 100; {binaries()}/cairn copy . {copy}"
+        fails(7, "large", *words, f"{hidden_change}; sleep 1; {limited}")
+        cairn(*words, f"{binaries()}/cairn copy . {copy} --delete")
+        assert (copy / "below/file").read_text() == "next"
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -626,4 +654,6 @@ if __name__ == "__main__":
          a_file_that_has_lost_writes_does_not_block_the_failover,
          a_rollback_repairs_a_plain_target, a_lagging_mount_runs_no_backup_command,
          a_quota_that_stops_a_promotion_costs_no_snapshot,
+         the_way_back_needs_a_promoted_source_and_a_mounted_site,
+         a_copy_as_a_backup_command_compares_all_files_after_a_problem,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)
