@@ -76,6 +76,11 @@ bool CommitPlanner::IsNeededForSync(SyncScope scope,
   if (!contents_.OnlyOverwrites(record ? record->size_bytes : 0) || rounds_.has_direct_write() ||
       !error_.ok())
     return true;
+  // A snapshot raises the generation. If a crash then kept the data and lost the time, programs
+  // that compare times would leave the change out of all later backups.
+  if (!record && contents_.map().generation() != generation_of_time_ &&
+      (next_.set_modify_time || in_flight_.set_modify_time))
+    return true;
   if (scope == SyncScope::kData) return false;
   const WallTime durable =
       record ? record->modify_time : FromTime(contents_.attributes().modify_time());
@@ -87,6 +92,7 @@ v1::CommitWriteRequest CommitPlanner::Begin() {
   contents_.commits().BeginCommit(contents_.buffer());
   rounds_.BeginNextRound();
   in_flight_ = std::exchange(next_, {});
+  generation_in_flight_ = contents_.map().generation();
 
   const UncommittedWrites& writes = contents_.commits().in_flight();
   v1::CommitWriteRequest request;
@@ -116,6 +122,7 @@ void CommitPlanner::AttachInlineData(v1::CommitWriteRequest& request) const {
 uint64_t CommitPlanner::Finish() {
   const uint64_t charge = contents_.commits().in_flight().charge;
   error_ = OkStatus();
+  if (in_flight_.set_modify_time) generation_of_time_ = generation_in_flight_;
   in_flight_ = {};
   contents_.commits().FinishCommit();
   return charge;

@@ -74,6 +74,9 @@ class CommitPlanner {
   WallTime modify_time_;  // Time of the newest write.
   Effects next_;
   Effects in_flight_;
+  // The file's generation at the commit in flight, and at the last one that set the modify time.
+  uint64_t generation_in_flight_ = 0;
+  uint64_t generation_of_time_ = 0;
   Status error_;
   uint64_t failures_ = 0;
   int pauses_ = 0;

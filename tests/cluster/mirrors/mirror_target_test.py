@@ -1,5 +1,6 @@
 """A mirror loses nothing that others keep in its target (docs/operations/mirrors.md)."""
 
+import contextlib
 import os
 import signal
 import time
@@ -618,6 +619,25 @@ def a_copy_as_a_backup_command_compares_all_files_after_a_problem():
         assert (copy / "below/file").read_text() == "next"
 
 
+def a_crash_after_fdatasync_hides_no_change_from_a_backup_program():
+    with cluster(**SMALL) as c, extra_mount(c, "rw") as (point, pid):
+        (c.mount / "db").write_bytes(os.urandom(MIB))
+        cairn("mirror", "add", c.mount, "m")
+        database = os.open(point / "db", os.O_RDWR)
+        times = []
+        for _ in range(2):
+            times.append(cairn("mirror", "run", c.mount, "m", "--", "stat", "-c%y", "db").stdout)
+            os.pwrite(database, os.urandom(4096), 0)
+            os.fdatasync(database)
+        os.kill(pid, signal.SIGKILL)
+        with contextlib.suppress(OSError):
+            os.close(database)
+        for session in c.status()["sessions"]:
+            if session["mount_point"] == str(point):
+                c.cairn("session", "evict", session["session"])
+        assert run("stat", "-c%y", c.mount / "db").stdout > times[1] > times[0]
+
+
 def the_default_lag_follows_the_interval():
     def lag_after(*settings):
         return result_of("mirror", "add", c.mount, "m", *settings)["max_lag_seconds"] / 3600
@@ -655,5 +675,6 @@ if __name__ == "__main__":
          a_rollback_repairs_a_plain_target, a_lagging_mount_runs_no_backup_command,
          a_quota_that_stops_a_promotion_costs_no_snapshot,
          the_way_back_needs_a_promoted_source_and_a_mounted_site,
+         a_crash_after_fdatasync_hides_no_change_from_a_backup_program,
          a_copy_as_a_backup_command_compares_all_files_after_a_problem,
          the_owner_continues_after_passes_by_root, the_default_lag_follows_the_interval)
