@@ -49,7 +49,7 @@ cairn_library(cairn_chunkreplication
           replication/recovery/equal_crc_guard.cc replication/disk/provisional_writes.cc scrub/replica_comparer.cc
           scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc
           service/fault_service.cc service/request_checks.cc service/token_gate.cc disk_server.cc disk_set.cc
-          disk_joiner.cc disk_keeper.cc failed_disks.cc
+          device_class.cc disk_joiner.cc disk_keeper.cc failed_disks.cc
   DEPS cairn_chunkstore cairn_grpc cairn_monitoring)
 cairn_executable(cairn-chunkserver
   SOURCES main.cc

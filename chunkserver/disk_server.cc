@@ -8,6 +8,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "chunkserver/device_class.h"
 #include "chunkserver/disk_joiner.h"
 #include "chunkserver/disk_watch.h"
 #include "chunkserver/failed_disks.h"
@@ -109,6 +110,7 @@ class LocalDisk final : public DiskServer {
   bool Heard(const v1::HeartbeatResponse& answer);
 
   const std::string path_;
+  const std::string detected_class_ = DetectDiskClass(path_);
   const DiskSurroundings around_;
   const DiskEnded ended_;
   ActivityCounter activity_{*around_.clock};
@@ -372,6 +374,7 @@ std::optional<v1::HeartbeatRequest> LocalDisk::Vitals() {
   replication_->era_sync().AddTo(vitals);
   vitals.set_token_key_known(gate_->key_known());
   vitals.set_max_cluster_version(kMaxClusterVersion);
+  vitals.set_detected_class(detected_class_);
   joiner_->AddStamp(vitals);
   AddGroups(vitals);
   *vitals.mutable_activity() = ReportActivity();

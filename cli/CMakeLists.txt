@@ -7,6 +7,7 @@ cairn_library(cairn_cli
     chunkservers/chunkserver_view.cc chunkservers/chunkservers.cc chunkservers/disk_drain.cc
     chunkservers/disk_ls.cc chunkservers/disk_remove.cc chunkservers/disk_table.cc
     chunkservers/disk_target.cc chunkservers/disk_undrain.cc chunkservers/drain.cc
+    chunkservers/disk_set.cc connection/class_options.cc files/pool_progress.cc
     chunkservers/remove_disks.cc chunkservers/server_drain.cc chunkservers/server_ls.cc
     chunkservers/server_maintenance.cc chunkservers/server_remove.cc chunkservers/server_show.cc
     chunkservers/server_undrain.cc chunkservers/disk_readmit.cc chunkservers/readmit.cc

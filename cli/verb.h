@@ -78,6 +78,7 @@ void AddServerMaintenanceVerb(CLI::App& server, Action& chosen);
 void AddServerRemoveVerb(CLI::App& server, Action& chosen);
 void AddDiskLsVerb(CLI::App& disk, Action& chosen);
 void AddDiskDrainVerb(CLI::App& disk, Action& chosen);
+void AddDiskSetVerb(CLI::App& disk, Action& chosen);
 void AddDiskUndrainVerb(CLI::App& disk, Action& chosen);
 void AddDiskReadmitVerb(CLI::App& disk, Action& chosen);
 void AddDiskRemoveVerb(CLI::App& disk, Action& chosen);

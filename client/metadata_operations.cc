@@ -742,7 +742,7 @@ Result<FileSystemSpace> MetadataOperations::Space(InodeId inode) {
   // The count of inodes needs the queued changes.
   RETURN_IF_ERROR(mount_.metadata.delegation().Flush(Deadline::After(mount_.options.timeout)));
   v1::StatFsRequest request;
-  if (mount_.session.allowances().any()) request.set_quotas_of(inode.value);
+  request.set_quotas_of(inode.value);
   ASSIGN_OR_RETURN(auto response,
                    mount_.metadata.Query<v1::StatFsResponse>(v1::METADATA_STATFS, request));
   return ToSpace(response);

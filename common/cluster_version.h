@@ -54,6 +54,9 @@ inline constexpr uint32_t kDefaultQuotasClusterVersion = 4;
 inline constexpr uint32_t kFewerCommitsClusterVersion = 4;
 // From this version on directories may have mirrors (decision 0069).
 inline constexpr uint32_t kMirrorsClusterVersion = 4;
+// From this version on disks and pools have classes, and a pool's copies can change (decision
+// 0070).
+inline constexpr uint32_t kDiskClassesClusterVersion = 4;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

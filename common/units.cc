@@ -192,6 +192,18 @@ Result<std::chrono::milliseconds> ParseMilliseconds(std::string_view text, BareN
   return std::chrono::milliseconds(static_cast<int64_t>(*ms));
 }
 
+std::string FormatBytes(uint64_t bytes) {
+  constexpr const char* kUnits[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+  if (bytes < 1024) return fmt::format("{} B", bytes);
+  double value = static_cast<double>(bytes) / 1024;
+  size_t unit = 0;
+  while (value >= 1024 && unit + 1 < std::size(kUnits)) {
+    value /= 1024;
+    ++unit;
+  }
+  return fmt::format("{:.1f} {}", value, kUnits[unit]);
+}
+
 std::string DurationInWords(uint64_t seconds) {
   std::string text;
   for (const TimeUnit& unit : kTimeUnits) {

@@ -18,6 +18,8 @@ namespace cairn {
 Result<uint64_t> ParseSize(std::string_view text);
 // The same for a number of items: "50000", "50k", "1.5M". All units are powers of 1000.
 Result<uint64_t> ParseItemCount(std::string_view text);
+// "0 B", "4.0 KiB", "16.0 MiB", "1.5 GiB", "2.0 TiB".
+std::string FormatBytes(uint64_t bytes);
 
 struct TimeUnit {
   std::string_view symbol;

@@ -29,6 +29,7 @@ enum class HealthCode {
   kDiskOutdated,
   kDiskPaused,
   kDrainStuck,
+  kLayoutStuck,
   kHostClash,
   kMetaBehind,
   kMetaCloned,

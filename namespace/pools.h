@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "cairn/v1/common.pb.h"
 #include "cairn/v1/records.pb.h"
@@ -30,6 +31,11 @@ inline PoolId PoolOf(const v1::LayoutPolicy& policy) {
 }
 inline uint32_t ChunkSizeOf(const v1::LayoutPolicy& policy, const v1::Pool& pool) {
   return policy.chunk_size() != 0 ? policy.chunk_size() : pool.chunk_size();
+}
+
+// A pool for any disk is stored and shown as in releases without classes.
+inline void SetClassOf(v1::Pool& pool, const std::string& disk_class) {
+  disk_class.empty() ? pool.clear_disk_class() : pool.set_disk_class(disk_class);
 }
 
 // Files made from now on live in groups that are yet to be made; those made before stay where they

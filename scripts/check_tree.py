@@ -20,6 +20,7 @@ MAX_PUBLIC_FIELDS = 12
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
             "client", "monitoring", "health"]
 COVERED_BY = {
+    "metaserver/api/admin/pool_admin.cc": "tests/cluster/files/classes_test.py",
     "metaserver/machine/usage/readiness.cc": "tests/metaserver/machine/apply/observers_test.cc",
     **dict.fromkeys(
         ["metaserver/group_watch.cc", "metaserver/services.cc", "metaserver/storage.cc"],

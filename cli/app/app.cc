@@ -24,6 +24,7 @@ void AddFleetVerbs(CLI::App& app, Action& chosen) {
   CLI::App& disk = *app.add_subcommand("disk", "Manage chunkserver disks");
   disk.require_subcommand(1);
   AddDiskLsVerb(disk, chosen);
+  AddDiskSetVerb(disk, chosen);
   AddDiskDrainVerb(disk, chosen);
   AddDiskUndrainVerb(disk, chosen);
   AddDiskRemoveVerb(disk, chosen);

@@ -49,7 +49,8 @@ Json DiskJson(const v1::ChunkserverStatus& disk, bool led) {
           {"groups", GroupsOn(disk)},
           {"bad_blocks", std::to_string(disk.checksum_errors())},
           {"damaged_chunks", disk.damaged_chunks()},
-          {"uuid", disk.disk_uuid()}};
+          {"uuid", disk.disk_uuid()},
+          {"class", disk.disk_class()}};
 }
 }  // namespace
 
@@ -57,20 +58,21 @@ void PrintDisks(const std::vector<v1::ChunkserverStatus>& disks, bool led,
                 const Console& console) {
   const WallTime now = SystemClock().WallNow();
   Table table({"DISK", "SERVER", "STATE", "HOST", "RACK", "SIZE", "FREE", "USED", "FILL", "GROUPS",
-               "BAD BLOCKS", "DAMAGED", "UUID"});
+               "BAD BLOCKS", "DAMAGED", "UUID", "CLASS"});
   const auto heard = [led](std::string text) { return led ? std::move(text) : "?"; };
   for (const v1::ChunkserverStatus& disk : disks) {
     const Filling filling = FillingOf(disk, led);
     const bool sized = filling.word != "?";
     const Colour state = led ? ServerColour(disk, now) : Colour::kNone;
-    table.Add({std::to_string(disk.server()), std::to_string(ChunkserverOf(disk)),
-               heard(ServerStateText(disk, now)), disk.host(),
-               disk.rack().empty() ? "-" : disk.rack(),
-               sized ? FormatBytes(disk.total_bytes()) : "?",
-               sized ? FormatBytes(disk.available_bytes()) : "?", filling.used, filling.word,
-               std::to_string(GroupsOn(disk)), heard(std::to_string(disk.checksum_errors())),
-               heard(std::to_string(disk.damaged_chunks())), disk.disk_uuid()},
-              state == Colour::kNone ? filling.colour : state);
+    table.Add(
+        {std::to_string(disk.server()), std::to_string(ChunkserverOf(disk)),
+         heard(ServerStateText(disk, now)), disk.host(), disk.rack().empty() ? "-" : disk.rack(),
+         sized ? FormatBytes(disk.total_bytes()) : "?",
+         sized ? FormatBytes(disk.available_bytes()) : "?", filling.used, filling.word,
+         std::to_string(GroupsOn(disk)), heard(std::to_string(disk.checksum_errors())),
+         heard(std::to_string(disk.damaged_chunks())), disk.disk_uuid(),
+         disk.disk_class().empty() ? "-" : disk.disk_class()},
+        state == Colour::kNone ? filling.colour : state);
   }
   table.Print(console);
 }

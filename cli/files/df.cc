@@ -1,5 +1,6 @@
 // `cairn df` shows the room on each disk and Cairn's share of it.
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "cli/connection/fleet.h"
@@ -25,6 +26,15 @@ std::vector<std::string> SpaceRow(const std::string& disk, const std::string& ho
           FormatBytes(space.available_bytes)};
 }
 
+// Disks that are down or have no class are left out.
+std::map<std::string, SpaceSum> SumClasses(const v1::GetStatusResponse& status) {
+  std::map<std::string, SpaceSum> classes;
+  for (const v1::ChunkserverStatus& disk : status.chunkservers()) {
+    if (disk.up() && !disk.disk_class().empty()) classes[disk.disk_class()].Add(disk);
+  }
+  return classes;
+}
+
 void PrintSpace(const v1::GetStatusResponse& status, const Console& console) {
   Table table({"DISK", "HOST", "SIZE", "CHUNKS", "OTHER", "FREE"});
   for (const v1::ChunkserverStatus& disk : status.chunkservers()) {
@@ -34,6 +44,9 @@ void PrintSpace(const v1::GetStatusResponse& status, const Console& console) {
     } else {
       table.Add({id, disk.host(), "down", "-", "-", "-"}, Colour::kBad);
     }
+  }
+  if (const auto classes = SumClasses(status); classes.size() > 1) {
+    for (const auto& [name, space] : classes) table.Add(SpaceRow(name, "-", space));
   }
   table.Add(SpaceRow("total", "-", SumSpace(status)));
   table.Print(console);
@@ -67,12 +80,17 @@ Json SpaceFields(const SpaceSum& space) {
 Json SpaceJson(const v1::GetStatusResponse& status) {
   Json disks = Json::array();
   for (const v1::ChunkserverStatus& disk : status.chunkservers()) {
-    Json entry = {{"server", disk.server()}, {"host", disk.host()}, {"up", disk.up()}};
+    Json entry = {{"server", disk.server()},
+                  {"host", disk.host()},
+                  {"up", disk.up()},
+                  {"class", disk.disk_class()}};
     entry.update(SpaceFields(SpaceOfDisk(disk)));
     disks.push_back(entry);
   }
   Json space = SpaceFields(SumSpace(status));
   space["disks"] = disks;
+  space["classes"] = Json::object();
+  for (const auto& [name, sum] : SumClasses(status)) space["classes"][name] = SpaceFields(sum);
   space["trash"] = {{"entries", std::to_string(status.trash().entries())},
                     {"bytes", std::to_string(status.trash().bytes())},
                     {"stored_bytes", std::to_string(status.trash().disk_bytes())}};

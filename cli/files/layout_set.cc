@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cli/connection/admin_client.h"
+#include "cli/connection/class_options.h"
 #include "cli/files/each_path.h"
 #include "cli/files/local_file.h"
 #include "cli/files/subdirectories.h"
@@ -23,6 +24,7 @@ struct LayoutSetOptions {
   std::string path;
   std::vector<std::string> more_paths;
   uint32_t copies = 0;
+  ClassOptions disk_class;
   std::string chunk_size;
   bool inherit = false;
   bool recursive = false;
@@ -51,20 +53,24 @@ Result<v1::SetLayoutRequest> MakeRequest(const LayoutSetOptions& options) {
   v1::SetLayoutRequest request;
   request.set_inherit(options.inherit);
   request.set_copies(options.copies);
+  options.disk_class.AddTo(request);
   if (!options.chunk_size.empty()) {
     ASSIGN_OR_RETURN(const uint32_t bytes, ParseChunkSize(options.chunk_size));
     request.set_chunk_size(bytes);
   }
-  const bool sets_something = options.copies != 0 || !options.chunk_size.empty();
+  const bool sets_something =
+      options.copies != 0 || !options.chunk_size.empty() || options.disk_class.word;
   if (sets_something != options.inherit) return request;
   return Fail(ErrorCode::kInvalidArgument,
-              "specify --copies, --chunk-size or both, or --inherit alone");
+              "specify --copies, --class or --chunk-size, or --inherit alone");
 }
 
 std::string Told(const LayoutSetOptions& options) {
   if (options.inherit) return options.path + ": new files get the cluster default";
   std::string what;
   if (options.copies != 0) what = CopiesText(options.copies);
+  if (options.disk_class.word)
+    what += fmt::format("{}class {}", what.empty() ? "" : ", ", *options.disk_class.word);
   if (!options.chunk_size.empty()) {
     what += fmt::format("{}chunks of {}", what.empty() ? "" : ", ", options.chunk_size);
   }
@@ -98,6 +104,8 @@ Result<std::string> FetchLayoutText(AdminClient& client, const v1::SetLayoutRequ
   RETURN_IF_ERROR(client.CallLeader("Where", request, where, Deadline::After(kAskTime)));
   std::vector<std::string> parts;
   if (change.inherit() || change.copies() != 0) parts.push_back(CopiesText(where.copies()));
+  if (change.has_disk_class() || (change.inherit() && where.has_disk_class()))
+    parts.push_back("class " + (where.has_disk_class() ? where.disk_class() : "any"));
   if (change.inherit() || change.chunk_size() != 0) {
     parts.push_back("chunks of " + FormatBytes(where.layout().chunk_size()));
   }
@@ -174,6 +182,7 @@ Result<ExitCode> SetLayout(LayoutSetOptions options, const Console& console) {
   UseClusterOf(directory, options.cluster);
   request.set_inode(directory.inode);
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
+  if (request.has_disk_class()) RETURN_IF_ERROR(CheckClusterHasClasses(client));
   RETURN_IF_ERROR(SendLayout(client, request, directory.inode));
   if (!options.recursive) {
     PrintLayoutSet(options, request, CompareSubdirectories(client, request, options.path), console);
@@ -194,6 +203,7 @@ void AddLayoutSetVerb(CLI::App& layout, Action& chosen) {
   verb.add_option("more", options->more_paths, "Additional paths");
   verb.add_option("--copies", options->copies, "Number of copies of each chunk")
       ->check(NumberOf("number of copies; give 1 or more"));
+  AddClassOptions(verb, options->disk_class, /*allows_any=*/true);
   verb.add_option("--chunk-size", options->chunk_size, "Chunk size: a power of two from 1M to 64M");
   verb.add_flag("--inherit", options->inherit, "Reset to the cluster default");
   verb.add_flag("-R,--recursive", options->recursive, "Also apply to all existing subdirectories");

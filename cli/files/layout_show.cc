@@ -1,3 +1,4 @@
+#include "cli/connection/class_options.h"
 #include "cli/files/each_path.h"
 #include "cli/files/mount_caller.h"
 #include "cli/verb.h"
@@ -21,7 +22,8 @@ Result<ExitCode> ShowLayout(const LayoutShowOptions& options, const Console& con
     return ExitCode::kOk;
   }
   console.out << fmt::format("{}: new files get {}, chunks of {} (pool {}, {})\n",
-                             WithoutControls(options.path), CopiesText(where.copies()),
+                             WithoutControls(options.path),
+                             CopiesText(where.copies()) + OnClassText(where.disk_class()),
                              FormatBytes(where.layout().chunk_size()), where.layout().pool(),
                              where.has_policy() ? "set on this directory" : "cluster default");
   return ExitCode::kOk;

@@ -16,11 +16,12 @@ inline uint64_t CountGroupsOfPool(const v1::Pool& pool) {
 }
 
 inline Table PoolTable(const v1::GetStatusResponse& status) {
-  Table table({"POOL", "COPIES", "MIN ACTIVE", "CHUNK SIZE", "GROUPS"});
+  Table table({"POOL", "COPIES", "MIN ACTIVE", "CHUNK SIZE", "GROUPS", "CLASS"});
   for (const auto& pool : status.pools()) {
     table.Add({std::to_string(pool.id()), std::to_string(pool.copies()),
                std::to_string(pool.min_active()), FormatBytes(pool.chunk_size()),
-               std::to_string(CountGroupsOfPool(pool))});
+               std::to_string(CountGroupsOfPool(pool)),
+               pool.has_disk_class() ? pool.disk_class() : "any"});
   }
   return table;
 }

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "cli/connection/class_options.h"
 #include "cli/files/each_path.h"
 #include "cli/files/frozen_trees.h"
 #include "cli/files/mount_caller.h"
@@ -26,7 +27,7 @@ std::string LayoutText(const v1::WhereResponse& where) {
   const bool is_small = S_ISREG(where.attributes().mode()) && where.attributes().size() != 0;
   if (is_small && where.chunks().empty()) return "stored inline on the metaservers";
   return fmt::format("chunks of {}, {}", FormatBytes(where.layout().chunk_size()),
-                     CopiesText(where.copies()));
+                     CopiesText(where.copies()) + OnClassText(where.disk_class()));
 }
 
 void PrintWhere(const WhereOptions& options, const v1::WhereResponse& where,

@@ -18,18 +18,6 @@ std::string Paint(const Console& console, Colour colour, std::string_view text) 
   return fmt::format("\x1b[{}m{}\x1b[0m", number, text);
 }
 
-std::string FormatBytes(uint64_t bytes) {
-  constexpr const char* kUnits[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-  if (bytes < 1024) return fmt::format("{} B", bytes);
-  double value = static_cast<double>(bytes) / 1024;
-  size_t unit = 0;
-  while (value >= 1024 && unit + 1 < std::size(kUnits)) {
-    value /= 1024;
-    ++unit;
-  }
-  return fmt::format("{:.1f} {}", value, kUnits[unit]);
-}
-
 std::string FormatMicroseconds(uint64_t microseconds) {
   if (microseconds < 1000) return fmt::format("{} us", microseconds);
   const double milliseconds = static_cast<double>(microseconds) / 1000;

@@ -12,6 +12,7 @@
 
 #include "common/exit_code.h"
 #include "common/status.h"
+#include "common/units.h"
 
 namespace cairn {
 
@@ -25,9 +26,6 @@ struct Console {
 enum class Colour { kNone, kGood, kWarning, kBad };
 
 std::string Paint(const Console& console, Colour colour, std::string_view text);
-
-// "0 B", "4.0 KiB", "16.0 MiB", "1.5 GiB", "2.0 TiB".
-std::string FormatBytes(uint64_t bytes);
 
 // "250 us", "1.5 ms", "2.0 s".
 std::string FormatMicroseconds(uint64_t microseconds);

@@ -145,7 +145,7 @@ Result<Duration> UnleasedNames::AgeOf(InodeId inode) {
 std::optional<FileSystemSpace> UnleasedNames::Space(InodeId inode) {
   if (!tree_.IsLeaderAway()) {
     v1::StatFsRequest request;
-    if (tree_.parts().session.allowances().any()) request.set_quotas_of(inode.value);
+    request.set_quotas_of(inode.value);
     const auto response = tree_.parts().leader.Fetch<v1::StatFsResponse>(
         v1::METADATA_STATFS, request, Deadline::After(kSpaceTimeout));
     if (response) {

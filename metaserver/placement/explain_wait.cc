@@ -30,7 +30,8 @@ std::string NameOf(const ClusterShape& shape, const PlacementTarget& server) {
 bool AnotherMayTake(const ClusterShape& shape, const v1::PlacementGroup& group,
                     const MovePolicy& policy) {
   return std::any_of(shape.targets.begin(), shape.targets.end(), [&](const auto& target) {
-    return FindMember(group, target.first) == nullptr && MayTakeGroups(target.second, policy);
+    return FindMember(group, target.first) == nullptr && MayTakeGroups(target.second, policy) &&
+           IsOfClass(target.second, ClassOf(shape, group));
   });
 }
 
@@ -74,7 +75,13 @@ std::string ExplainTargets(const ClusterShape& shape, const v1::PlacementGroup& 
                            uint32_t wanted, const MovePolicy& policy) {
   uint32_t in_service = 0;
   uint32_t free_but_full = 0;
+  const std::string_view disk_class = ClassOf(shape, group);
+  const std::string kind =
+      disk_class.empty() ? "chunkservers" : fmt::format("{} disks", disk_class);
+  size_t all = 0;
   for (const auto& [id, target] : shape.targets) {
+    if (!IsOfClass(target, disk_class)) continue;
+    ++all;
     const bool works = target.view.reliable() || (target.full && target.view.answers());
     const bool there = works && !target.draining && !target.in_maintenance;
     if (!there) continue;
@@ -84,10 +91,10 @@ std::string ExplainTargets(const ClusterShape& shape, const v1::PlacementGroup& 
     ++free_but_full;
   }
   if (free_but_full > 0) {
-    return fmt::format("the {} chunkservers without a copy are too full", free_but_full);
+    return fmt::format("the {} {} without a copy are too full", free_but_full, kind);
   }
-  return fmt::format("{} copies need {} chunkservers, {} of {} are in service", wanted, wanted,
-                     in_service, shape.targets.size());
+  return fmt::format("{} copies need {} {}, {} of {} are in service", wanted, wanted, kind,
+                     in_service, all);
 }
 
 }  // namespace

@@ -9,8 +9,6 @@
 namespace cairn {
 namespace {
 
-// No group moves to a disk that it would leave with less than this part of its room.
-constexpr double kLeastRoomLeft = 0.03;
 // Loads change while a copy is made, and that must not throw the copy away.
 constexpr double kWelcomeLoadFactor = 1.15;
 // Loads say nothing while the size of more than one group in so many is not known.
@@ -107,8 +105,11 @@ GroupStanding MovePlan::Assess(const v1::PlacementGroup& group) const {
   standing.wanted = pool == shape_.pools->end() ? 0 : pool->second.copies();
   standing.bytes = loads_.BytesOf(group);
   standing.is_light = loads_.IsLight(group);
+  const std::string_view disk_class = ClassOf(shape_, group);
   for (const v1::Member& member : group.members()) {
-    if (MayServe(member, TargetOf(member.server()).view)) ++standing.serving;
+    const PlacementTarget& target = TargetOf(member.server());
+    if (MayServe(member, target.view)) ++standing.serving;
+    if (member.state() == v1::MEMBER_ACTIVE && !IsOfClass(target, disk_class)) ++standing.misplaced;
   }
   const bool last_copy = IsLastCopy(standing.serving, standing.wanted);
   const auto count = [&](const v1::Member& member, const PlacementTarget& target) {
@@ -175,6 +176,9 @@ void MovePlan::ChooseWhoGoes(GroupStanding& standing) {
 bool MovePlan::IsWelcome(const v1::PlacementGroup& group, ServerId comer, ServerId leaver) const {
   if (!IsSound(TargetOf(comer.value))) return false;
   if (!shape_.targets.contains(leaver)) return true;
+  const std::string_view disk_class = ClassOf(shape_, group);
+  if (!IsOfClass(TargetOf(comer.value), disk_class)) return false;
+  if (!IsOfClass(TargetOf(leaver.value), disk_class)) return true;
   if (const int gained = loads_.NearnessGained(group, leaver, comer); gained != 0)
     return gained < 0;
   // A new leader has not heard yet what the move is for.
@@ -182,11 +186,12 @@ bool MovePlan::IsWelcome(const v1::PlacementGroup& group, ServerId comer, Server
   return loads_.LoadOf(group, comer) <= kWelcomeLoadFactor * loads_.LoadOf(group, leaver);
 }
 
-// Draining and wavering servers first; then slow ones that are not needed; then whoever shares rack
-// or host with another member; then the most loaded. The primary last of equals, for a change of
-// primary makes clients wait.
+// Draining and wavering servers first; then slow ones that are not needed; then misplaced ones;
+// then whoever shares rack or host with another member; then the most loaded. The primary last of
+// equals, for a change of primary makes clients wait.
 std::optional<ServerId> MovePlan::ChooseLeaver(const v1::PlacementGroup& group) const {
-  std::optional<std::tuple<bool, bool, int, double, bool, uint64_t>> best;
+  std::optional<std::tuple<bool, bool, bool, int, double, bool, uint64_t>> best;
+  const std::string_view disk_class = ClassOf(shape_, group);
   std::optional<ServerId> leaver;
   const v1::Member* primary = PrimaryOf(group);
   for (const v1::Member& member : group.members()) {
@@ -197,7 +202,8 @@ std::optional<ServerId> MovePlan::ChooseLeaver(const v1::PlacementGroup& group) 
     const double load = loads_.LoadOf(group, target.id) / (is_last ? kWelcomeLoadFactor : 1);
     const std::tuple rank(target.draining || target.view.wavers(),
                           target.view.slow && !slow_members_.AreNeeded(group),
-                          loads_.Neighbours(group, target), load, &member != primary,
+                          !IsOfClass(target, disk_class), loads_.Neighbours(group, target), load,
+                          &member != primary,
                           MixBits((uint64_t{group.id()} << 32) | member.server()));
     if (best.has_value() && rank <= *best) continue;
     best = rank;
@@ -238,11 +244,12 @@ DiskRanking::Choice MovePlan::ChooseRepairTarget(
 
 DiskRanking::Choice MovePlan::ChooseOn(TargetLoads::Scale scale, const v1::PlacementGroup& group,
                                        absl::FunctionRef<bool(const PlacementTarget&)> is_allowed) {
-  const auto [ranking, is_new] = rankings_.try_emplace(scale);
+  const std::string_view disk_class = ClassOf(shape_, group);
+  const auto [ranking, is_new] = rankings_.try_emplace({scale, disk_class});
   if (is_new) {
     for (const auto& [id, target] : shape_.targets) {
       if (!target.view.answers() || !IsOpenForGroups(target, policy_)) continue;
-      ranking->second.Set(target, LoadOn(scale, id));
+      if (IsOfClass(target, disk_class)) ranking->second.Set(target, LoadOn(scale, id));
     }
   }
   return ranking->second.Best(loads_.StayingMembers(group), [&](const PlacementTarget& target) {
@@ -254,9 +261,10 @@ DiskRanking::Choice MovePlan::ChooseOn(TargetLoads::Scale scale, const v1::Place
 void MovePlan::UpdateRankings(const v1::PlacementGroup& group, ServerId disk) {
   for (const TargetLoads::Scale scale :
        {TargetLoads::kByteScale, kIncomingScale, loads_.GenerationOf(group)}) {
-    const auto ranking = rankings_.find(scale);
-    if (ranking == rankings_.end() || !ranking->second.Has(disk)) continue;
-    ranking->second.Set(TargetOf(disk.value), LoadOn(scale, disk));
+    for (auto ranking = rankings_.lower_bound({scale, ""});
+         ranking != rankings_.end() && ranking->first.first == scale; ++ranking) {
+      if (ranking->second.Has(disk)) ranking->second.Set(TargetOf(disk.value), LoadOn(scale, disk));
+    }
   }
 }
 

@@ -20,9 +20,10 @@ namespace cairn {
 struct GroupStanding {
   const v1::PlacementGroup* group = nullptr;
   uint32_t wanted = 0;
-  uint32_t serving = 0;  // active, alive or quiet, not restarted
-  uint32_t settled = 0;  // serving, reliable, on servers that stay
-  uint32_t counted = 0;  // members that are a copy, now or soon
+  uint32_t serving = 0;    // active, alive or quiet, not restarted
+  uint32_t settled = 0;    // serving, reliable, on servers that stay
+  uint32_t counted = 0;    // members that are a copy, now or soon
+  uint32_t misplaced = 0;  // active members on another class than the pool's
   uint64_t bytes = 0;
   bool is_light = false;
   std::optional<ServerId> leaver;  // It goes when the group has a copy more than it wants.
@@ -63,7 +64,7 @@ class MovePlan {
 
   // Returns the active member that the group can best do without.
   std::optional<ServerId> ChooseLeaver(const v1::PlacementGroup& group) const;
-  // Looks among the disks that answer, are open for groups, and have room for this one.
+  // Looks among the disks that answer, are open for groups, have the pool's class, and have room.
   DiskRanking::Choice ChooseTarget(const v1::PlacementGroup& group,
                                    absl::FunctionRef<bool(const PlacementTarget&)> is_allowed);
   // The same for a group that lacks a copy. The disk with the fewest bytes on their way comes
@@ -103,8 +104,9 @@ class MovePlan {
   const double median_fill_;
   std::vector<GroupStanding> standings_;
   absl::flat_hash_map<ServerId, Traffic> traffic_;
-  absl::flat_hash_set<PgId> held_;                      // These groups are not free to move.
-  std::map<TargetLoads::Scale, DiskRanking> rankings_;  // Each is made when it is first needed.
+  absl::flat_hash_set<PgId> held_;  // These groups are not free to move.
+  // By scale and the class of a pool. Each is made when it is first needed.
+  std::map<std::pair<TargetLoads::Scale, std::string_view>, DiskRanking> rankings_;
   std::vector<v1::PlacementGroup> updates_;
 };
 

@@ -133,6 +133,7 @@ class ByteMoves {
   bool MayMove(const v1::PlacementGroup& group, ServerId from, ServerId to) const {
     if (!plan_.IsFreeToMove(group) || FindMember(group, to) != nullptr) return false;
     if (plan_.loads().IsLight(group)) return false;
+    if (!IsOfClass(plan_.TargetOf(to.value), ClassOf(plan_.shape(), group))) return false;
     const ServerId primary(PrimaryOf(group)->server());
     if (plan_.TrafficOf(primary).copies_out >= plan_.policy().rebalanced) return false;
     if (!plan_.HasRoomFor(group, to) || plan_.loads().NearnessGained(group, from, to) > 0) {
@@ -201,6 +202,29 @@ void MoveIfBetter(MovePlan& plan, const v1::PlacementGroup& group, Gain gain) {
   if (leaver && improves(*leaver)) plan.AddMember(group, to->id, leaver);
 }
 
+// Replaces one misplaced member of a group at a time. Returns whether any such copy is under way.
+bool MoveToClasses(MovePlan& plan) {
+  const uint32_t limit = plan.policy().rebalanced;
+  const auto is_fit = [&](const PlacementTarget& target) {
+    return target.view.reliable() && !plan.WillBeFull(target.id);
+  };
+  bool is_moving = false;
+  for (const GroupStanding& standing : plan.standings()) {
+    const v1::PlacementGroup& group = *standing.group;
+    if (standing.misplaced == 0) continue;
+    is_moving = is_moving || standing.leaver.has_value();
+    if (!plan.IsFreeToMove(group)) continue;
+    if (plan.TrafficOf(ServerId(PrimaryOf(group)->server())).copies_out >= limit) continue;
+    const PlacementTarget* to = plan.ChooseTarget(group, is_fit).disk;
+    if (to == nullptr || plan.TrafficOf(to->id).copies_in >= limit) continue;
+    if (const std::optional<ServerId> leaver = LeaverWith(plan, group, to->id)) {
+      plan.AddMember(group, to->id, leaver);
+      is_moving = true;
+    }
+  }
+  return is_moving;
+}
+
 bool IsCrowded(const MovePlan& plan, const v1::PlacementGroup& group) {
   const TargetLoads::Neighbourhood members = plan.loads().StayingMembers(group);
   for (size_t i = 0; i < members.size(); ++i) {
@@ -264,14 +288,15 @@ void PlanBalance(MovePlan& plan) {
   };
   for (const GroupStanding& standing : plan.standings()) {
     const v1::PlacementGroup& group = *standing.group;
-    if (IsCrowded(plan, group) && plan.IsFreeToMove(group)) {
+    if (standing.misplaced == 0 && IsCrowded(plan, group) && plan.IsFreeToMove(group)) {
       MoveIfBetter(plan, group, Gain::kDistance);
     }
   }
-  if (BalanceBytes(plan)) return;
+  if (MoveToClasses(plan) || BalanceBytes(plan)) return;
   for (const GroupStanding& standing : plan.standings()) {
     const v1::PlacementGroup& group = *standing.group;
-    if (standing.is_light && plan.IsFreeToMove(group) && is_calm(group)) {
+    if (standing.is_light && standing.misplaced == 0 && plan.IsFreeToMove(group) &&
+        is_calm(group)) {
       MoveIfBetter(plan, group, Gain::kDistanceOrLoad);
     }
   }

@@ -142,6 +142,11 @@ uint32_t MinActiveOf(const ClusterShape& shape, const v1::PlacementGroup& group)
   return pool == shape.pools->end() ? 1 : std::max(pool->second.min_active(), 1u);
 }
 
+std::string_view ClassOf(const ClusterShape& shape, const v1::PlacementGroup& group) {
+  const auto pool = shape.pools->find(PoolId(group.pool()));
+  return pool == shape.pools->end() ? std::string_view() : pool->second.disk_class();
+}
+
 std::vector<v1::PlacementGroup> PlanMoves(const ClusterShape& shape, const MovePolicy& policy) {
   MovePlan plan(shape, policy);
   PlanRepairs(plan);

@@ -5,12 +5,14 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "cairn/v1/common.pb.h"
 #include "common/clock.h"
+#include "common/disk_class.h"
 #include "common/ids.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/placement/id_table.h"
@@ -33,6 +35,7 @@ struct PlacementTarget {
   std::optional<uint64_t> stored_bytes;  // by Cairn
   // It has no room for writes. Its view then calls it slow, because groups do without it likewise.
   bool full = false;
+  std::string disk_class{};
 };
 
 struct GroupSize {
@@ -48,6 +51,9 @@ struct CopyState {
   bool throttled = false;
   std::optional<uint64_t> copied_bytes = std::nullopt;
 };
+
+// No group moves to a disk that it would leave with less than this part of its room.
+inline constexpr double kLeastRoomLeft = 0.03;
 
 struct MovePolicy {
   Duration grace = std::chrono::seconds(30);
@@ -89,6 +95,13 @@ constexpr bool IsLastCopy(uint32_t serving, uint32_t wanted) {
 
 // How many active members the group needs for writes.
 uint32_t MinActiveOf(const ClusterShape& shape, const v1::PlacementGroup& group);
+
+// Returns the class of the group's pool, which is empty if any disk will do.
+std::string_view ClassOf(const ClusterShape& shape, const v1::PlacementGroup& group);
+// A member on another class is *misplaced*. It counts as a copy until it has been replaced.
+inline bool IsOfClass(const PlacementTarget& target, std::string_view pool_class) {
+  return ClassAdmits(pool_class, target.disk_class);
+}
 
 // The server has room, and no operator keeps new groups from it.
 bool IsOpenForGroups(const PlacementTarget& target, const MovePolicy& policy);

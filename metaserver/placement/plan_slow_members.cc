@@ -54,23 +54,25 @@ bool SlowMembers::IsUsable(const PlacementTarget& target, Purpose purpose) {
 void SlowMembers::ListSpares() {
   Spares& to_begin = spares_[Purpose::kToBegin];
   Spares& to_go_on = spares_[Purpose::kToGoOn];
-  double room_bytes = 0;
   for (const auto& [id, target] : shape_.targets) {
     if (!IsUsable(target, Purpose::kToGoOn) || !IsOpenForGroups(target, policy_)) continue;
     const ServerId chunkserver = target.chunkserver == ServerId() ? id : target.chunkserver;
     to_go_on[chunkserver].push_back(&target);
     if (!IsUsable(target, Purpose::kToBegin) || RoomOfSpare(target, policy_) <= 0) continue;
     to_begin[chunkserver].push_back(&target);
-    room_bytes += RoomOfSpare(target, policy_);
+    spare_bytes_[""] += RoomOfSpare(target, policy_);
+    if (!target.disk_class.empty()) spare_bytes_[target.disk_class] += RoomOfSpare(target, policy_);
   }
   for (const auto& [id, group] : *shape_.groups) {
     const auto size = shape_.sizes.find(id);
     if (size == shape_.sizes.end()) continue;
     for (const v1::Member& member : group.members()) {
-      if (IsSlow(member)) room_bytes -= static_cast<double>(size->second.bytes);
+      if (!IsSlow(member)) continue;
+      const std::string_view disk_class = ClassOf(shape_, group);
+      spare_bytes_[""] -= static_cast<double>(size->second.bytes);
+      if (!disk_class.empty()) spare_bytes_[disk_class] -= static_cast<double>(size->second.bytes);
     }
   }
-  spares_have_room_ = room_bytes >= 0;
 }
 
 std::optional<int> SlowMembers::Spread(const v1::PlacementGroup& group, Disks chosen, size_t copies,
@@ -80,6 +82,7 @@ std::optional<int> SlowMembers::Spread(const v1::PlacementGroup& group, Disks ch
     for (size_t i = 0; i < count; ++i) sum += NearnessOf(*chosen[i], disk);
     return sum;
   };
+  const std::string_view disk_class = ClassOf(shape_, group);
   while (chosen.size() < copies) {
     const PlacementTarget* farthest = nullptr;
     int least = std::numeric_limits<int>::max();
@@ -98,7 +101,7 @@ std::optional<int> SlowMembers::Spread(const v1::PlacementGroup& group, Disks ch
     for (const auto& [chunkserver, disks] : spares_.at(purpose)) {
       if (least == 0) break;
       for (const PlacementTarget* disk : disks) {
-        if (consider(disk)) break;
+        if (IsOfClass(*disk, disk_class) && consider(disk)) break;
       }
     }
     if (farthest == nullptr) return std::nullopt;
@@ -141,7 +144,9 @@ bool SlowMembers::MayPassBy(const v1::PlacementGroup& group) const {
   }
   const bool gathers_on_one_host =
       prompt_copies > 1 && prompt_hosts.size() == 1 && hosts.size() > 1;
-  return prompt_copies >= MinActiveOf(shape_, group) && !gathers_on_one_host && spares_have_room_ &&
+  const auto spare = spare_bytes_.find(ClassOf(shape_, group));
+  const bool spares_have_room = spare != spare_bytes_.end() && spare->second >= 0;
+  return prompt_copies >= MinActiveOf(shape_, group) && !gathers_on_one_host && spares_have_room &&
          !AreNeeded(group) && CanBeReplaced(group, Purpose::kToBegin);
 }
 

@@ -53,7 +53,8 @@ class SlowMembers {
   const ClusterShape& shape_;
   const MovePolicy& policy_;
   std::map<Purpose, Spares> spares_;
-  bool spares_have_room_ = false;  // for all that the slow disks hold
+  // By the class of a pool: what the spares have left after all that the slow disks hold of it.
+  std::map<std::string_view, double> spare_bytes_;
   mutable std::map<PgId, bool> needed_;
 };
 

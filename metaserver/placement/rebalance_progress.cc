@@ -88,7 +88,8 @@ v1::Rebalance EstimateRebalance(const ClusterShape& shape, const MovePolicy& pol
   }
   for (const auto& [id, target] : shape.targets) {
     const TargetLoads::Disk& load = loads.DiskOf(id);
-    const bool waits = moves_bytes && load.stays && load.fill() < 1 - 2 * kBalanceGoal;
+    const bool waits =
+        moves_bytes && load.stays && load.even_bytes >= 1 && load.fill() < 1 - 2 * kBalanceGoal;
     if (!incoming.contains(id) && !waits) continue;
     *rebalance.add_disks() =
         DescribeDisk(loads, id, incoming[id], weights > 0 ? memberships / weights : 0, moves_bytes);

@@ -36,12 +36,15 @@ TargetLoads::TargetLoads(const ClusterShape& shape, const MovePolicy& policy) : 
     tallies_[id].disk.target = &target;
     tallies_[id].disk.stays = KeepsItsCopies(target, policy);
   }
-  std::map<uint32_t, double> stored;
+  StoredBytes stored;
   for (const auto& [id, group] : *shape.groups) {
     const auto pool = shape.pools->find(PoolId(group.pool()));
     if (group.lost() || pool == shape.pools->end()) continue;
     const uint64_t bytes = BytesOf(group);
-    stored[pool->second.copies()] += static_cast<double>(bytes);
+    ClassBytes& of_class = stored[pool->second.disk_class()];
+    of_class.by_copies[pool->second.copies()] += static_cast<double>(bytes);
+    of_class.wanted += static_cast<double>(bytes) * pool->second.copies();
+    if (pool->second.has_disk_class()) CountMisplaced(group, pool->second, of_class);
     CountGroup(group, bytes);
   }
   MeasureRooms();
@@ -92,15 +95,37 @@ void TargetLoads::MeasureRooms() {
   }
 }
 
-void TargetLoads::DivideBytes(const std::map<uint32_t, double>& stored) {
-  std::vector<DiskRoom> staying;
-  for (const auto& [id, target] : shape_.targets) {
-    const Disk& disk = DiskOf(id);
-    if (disk.stays) staying.push_back({&target, disk.room});
+// The balance cannot move a misplaced copy to another such disk, so it counts as its disk's share.
+void TargetLoads::CountMisplaced(const v1::PlacementGroup& group, const v1::Pool& pool,
+                                 ClassBytes& stored) {
+  const auto bytes = static_cast<double>(BytesOf(group));
+  for (const v1::Member& member : group.members()) {
+    const auto found = tallies_.find(ServerId(member.server()));
+    if (found == tallies_.end() || member.state() != v1::MEMBER_ACTIVE) continue;
+    Disk& disk = found->second.disk;
+    if (IsOfClass(*disk.target, pool.disk_class())) continue;
+    disk.even_bytes += bytes;
+    stored.misplaced += bytes;
   }
-  if (staying.empty()) return;
-  for (const auto& [id, bytes] : FailureDomains(staying).EvenBytes(stored)) {
-    tallies_.at(id).disk.even_bytes = bytes;
+}
+
+// The pools without a class come last, and share the room that the others leave or will leave.
+void TargetLoads::DivideBytes(const StoredBytes& stored) {
+  absl::flat_hash_map<ServerId, double> reserved;
+  for (auto each = stored.rbegin(); each != stored.rend(); ++each) {
+    const auto& [disk_class, of_class] = *each;
+    std::vector<DiskRoom> staying;
+    for (const auto& [id, target] : shape_.targets) {
+      const Disk& disk = DiskOf(id);
+      if (!disk.stays || !IsOfClass(target, disk_class)) continue;
+      staying.push_back({&target, std::max(disk.room - reserved[id], 0.0)});
+    }
+    if (staying.empty()) continue;
+    const double placed = std::max(1 - of_class.misplaced / std::max(of_class.wanted, 1.0), 0.0);
+    for (const auto& [id, bytes] : FailureDomains(staying).EvenBytes(of_class.by_copies)) {
+      tallies_.at(id).disk.even_bytes += placed * bytes;
+      reserved[id] = bytes;
+    }
   }
 }
 
@@ -173,9 +198,10 @@ void TargetLoads::MovePrimary(const v1::PlacementGroup& group, ServerId from, Se
 TargetLoads::Neighbourhood TargetLoads::StayingMembers(const v1::PlacementGroup& group,
                                                        ServerId left_out) const {
   Neighbourhood staying;
+  const std::string_view disk_class = ClassOf(shape_, group);
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* other = shape_.targets.Find(ServerId(member.server()));
-    if (other == nullptr || other->id == left_out) continue;
+    if (other == nullptr || other->id == left_out || !IsOfClass(*other, disk_class)) continue;
     if (member.state() != v1::MEMBER_LEAVING && !IsOnItsWayOut(*other)) staying.push_back(other);
   }
   return staying;

@@ -53,7 +53,8 @@ class TargetLoads {
   // Counts those of the group's generation that the server leads.
   int PrimariesOf(const v1::PlacementGroup& group, ServerId server) const;
 
-  // Returns the members that stay, except `left_out`. Who drains or is gone does not stay.
+  // Returns the members that stay, except `left_out`. Who drains, is gone or is misplaced does not
+  // stay.
   Neighbourhood StayingMembers(const v1::PlacementGroup& group, ServerId left_out = {}) const;
   // Returns how close the target is to the other members that stay, by NearnessOf().
   int Neighbours(const v1::PlacementGroup& group, const PlacementTarget& target,
@@ -86,11 +87,20 @@ class TargetLoads {
     double groups = 0;
   };
 
+  // What the pools of one class store.
+  struct ClassBytes {
+    std::map<uint32_t, double> by_copies;  // Of one copy.
+    double wanted = 0;                     // Of all copies.
+    double misplaced = 0;                  // The part of that which lies on other classes.
+  };
+  using StoredBytes = std::map<std::string_view, ClassBytes>;
+
   Counts Find(Scale generation, ServerId server) const;
   void Count(const v1::PlacementGroup& group, ServerId server, int change);
   void CountGroup(const v1::PlacementGroup& group, uint64_t bytes);
   void MeasureRooms();
-  void DivideBytes(const std::map<uint32_t, double>& stored);
+  void CountMisplaced(const v1::PlacementGroup& group, const v1::Pool& pool, ClassBytes& stored);
+  void DivideBytes(const StoredBytes& stored);
 
   const ClusterShape& shape_;
   absl::flat_hash_map<ServerId, Tally> tallies_;

@@ -109,6 +109,13 @@ groups:
         annotations:
           summary: "Some data has only one of its copies left."
           description: "Start offline servers and stop no others. Watch 'cairn repair ls'."
+      - alert: CairnLayoutStuck
+        expr: max by (job) (cairn_health_items{code="LAYOUT_STUCK"}) > 0
+        for: 15m
+        labels: {code: LAYOUT_STUCK, severity: warning}
+        annotations:
+          summary: "A pool's disk class cannot take all its copies."
+          description: "Add disks of that class, free space on them, or run 'cairn pool set --pool P --class any'."
       - alert: CairnLost
         expr: max by (job) (cairn_health_items{code="LOST"}) > 0
         for: 30s

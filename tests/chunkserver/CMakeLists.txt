@@ -3,7 +3,8 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/replication/CMakeLists.txt)
   add_subdirectory(replication)
 endif()
 add_subdirectory(local)
-cairn_test(cairn_disk_join_test SOURCES disk_joiner_test.cc disk_keeper_test.cc failed_disks_test.cc
+cairn_test(cairn_disk_join_test SOURCES device_class_test.cc disk_joiner_test.cc disk_keeper_test.cc
+          failed_disks_test.cc
            DEPS cairn_chunkreplication)
 cairn_test(cairn_disk_watch_test
   SOURCES call_watch_test.cc disk_watch_test.cc hung_disks_test.cc

@@ -42,8 +42,8 @@ TEST_F(UsageTest, TheHelpNamesValuesAndDefaultsInPlainWords) {
                                                  ".default 1.; needs --watch\n"));
   EXPECT_EQ(Type({"dev", "up", "--help"}), 0);
   EXPECT_THAT(out_.str(), testing::ContainsRegex("[(]default\\s+~/.local/state/cairn/dev"));
-  EXPECT_EQ(Type({"pool", "set", "--help"}), 0);
-  EXPECT_THAT(out_.str(), testing::HasSubstr("Usage: cairn pool set --min-active NUMBER [OPTION]"));
+  EXPECT_EQ(Type({"disk", "set", "--help"}), 0);
+  EXPECT_THAT(out_.str(), testing::ContainsRegex("Usage: cairn disk set .*--class [A-Z]+ "));
 }
 
 TEST_F(UsageTest, ASnapshotOfFilesIsNotPromised) {}

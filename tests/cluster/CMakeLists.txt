@@ -119,6 +119,9 @@ cairn_cluster_test(transaction full 1)
 cairn_cluster_test(one_layout ci 2 SCRIPT layout CASES
   a_directory_decides_for_what_is_made_in_it)
 cairn_cluster_test(layout full 2)
+cairn_cluster_test(classes_quick ci 2 SCRIPT classes CASES
+  a_directory_and_then_its_pool_choose_their_disks)
+cairn_cluster_test(classes full 2)
 cairn_cluster_test(local_read_quick ci 2 SCRIPT local_read CASES
   truncating_and_extending_from_another_mount_shows_no_old_byte)
 cairn_cluster_test(local_read full 2)

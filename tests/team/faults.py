@@ -22,7 +22,7 @@ class Faults:
     """One fault at a time. Servers are started again within the timeout of the mounts."""
 
     NAMES = ("restart", "power_cut", "full_disk", "replacement", "crash", "blackout", "partition",
-             "freeze", "slow_link", "long_outage")
+             "freeze", "slow_link", "long_outage", "pool_change")
 
     def __init__(self, cluster: TeamCluster, report: Report, seed: int) -> None:
         self._cluster, self._report = cluster, report
@@ -77,6 +77,18 @@ class Faults:
         cluster.await_exit(old.chunkserver, 1)  # It exits when the leader refuses it.
         cluster.hosts.remove(old)
         disk.destroy()
+
+    def pool_change(self) -> None:
+        """The default pool moves to three of the disks, gains a fourth copy, and returns."""
+        cluster = self._cluster
+        disks = [disk["server"] for disk in cluster.query("disk", "ls")]
+        for place, disk in enumerate(self._random.sample(disks, len(disks))):
+            cluster.admin("disk", "set", disk, "--class", "ssd" if place < 3 else "hdd")
+        for change in (("--class", "ssd"), ("--class", "any", "--copies", 4),
+                       ("--copies", 3, "--less-safe")):
+            cluster.admin("pool", "set", *change, "--wait", "--timeout", 600)
+        for disk in disks:
+            cluster.admin("disk", "set", disk, "--class", "hdd")
 
     def partition(self) -> None:
         self._cluster.network.cut(self._choose_host().name)

@@ -10,6 +10,7 @@
 #include "health/item.h"
 #include "metaserver/api/admin/cluster_birth.h"
 #include "metaserver/api/admin/handlers.h"
+#include "metaserver/api/admin/pool_admin.h"
 #include "metaserver/leader/snapshots/mirror_status.h"
 #include "metaserver/reports/health/disk_status.h"
 #include "metaserver/reports/health/health.h"
@@ -106,26 +107,6 @@ Result<v1::SetFaultsResponse> SetFaults(const AdminServiceParts& parts,
   LOG_WARN("fault plan set rules={}", rules.size());
   parts.faults->Set(std::move(rules));
   return v1::SetFaultsResponse();
-}
-
-void ServeSetPool(const AdminServiceParts& parts,
-                  const Call<v1::SetPoolRequest, v1::SetPoolResponse>& call) {
-  const v1::SetPoolRequest& request = call.request();
-  const auto map = parts.maps->Get();
-  if (!map.has_value()) return call.Fail(map.error());
-  const v1::Pool* pool = (*map)->FindPool(PoolId(request.pool()));
-  if (pool == nullptr) {
-    return call.Fail(Status::Error(ErrorCode::kNotFound, "there is no pool {}", request.pool()));
-  }
-  if (request.min_active() < 1 || request.min_active() > pool->copies()) {
-    return call.Fail(Status::Error(ErrorCode::kInvalidArgument,
-                                   "min_active must be 1 to {}, not {}", pool->copies(),
-                                   request.min_active()));
-  }
-  v1::Command command;
-  command.mutable_set_pool()->set_pool(pool->id());
-  command.mutable_set_pool()->set_min_active(request.min_active());
-  ProposeFor(call, *parts.state, std::move(command), [call](const auto&) { call.Reply({}); });
 }
 
 void ServeHealth(const AdminServiceParts& parts,
@@ -248,7 +229,7 @@ void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts) {
   AddHandler(dispatcher, v1::ADMIN_GET_HEALTH, parts, ServeHealth);
   AddHandler(dispatcher, v1::ADMIN_WHERE, parts, Where);
   AddHandler(dispatcher, v1::ADMIN_FOUND_CLUSTER, parts, ServeFoundCluster);
-  AddHandler(dispatcher, v1::ADMIN_SET_POOL, parts, ServeSetPool);
+  RegisterPoolAdmin(dispatcher, {parts.state, parts.maps, parts.registry, parts.clock});
   AddHandler(dispatcher, v1::ADMIN_SET_FAULTS, parts, SetFaults);
 }
 

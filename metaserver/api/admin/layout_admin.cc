@@ -6,10 +6,13 @@
 #include "cairn/v1/admin.pb.h"
 #include "cairn/v1/methods.pb.h"
 #include "common/logging.h"
+#include "metaserver/leader/disks/cluster_shape.h"
 #include "metaserver/machine/apply/command_table.h"
+#include "metaserver/placement/layout_checks.h"
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/reports/search/where.h"
 #include "metaserver/runtime/map_pages.h"
+#include "namespace/pools.h"
 
 namespace cairn {
 namespace {
@@ -36,6 +39,25 @@ Status CheckNewPool(uint32_t copies, const MapSnapshot& map, const ServerRegistr
   return CheckRoomForGroups(map, GroupCountFor(copies, in_service), copies);
 }
 
+// What the request leaves out stays as in the directory's present pool.
+Status CheckClass(const AdminContext& parts, const v1::SetLayoutRequest& request,
+                  const MapSnapshot& map, const ReadView& view, InodeId directory) {
+  if (request.copies() == 0 && !request.has_disk_class()) return OkStatus();
+  RETURN_IF_ERROR(CheckPoolClass(request.disk_class()));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, directory));
+  const v1::Pool* now = record ? map.FindPool(PoolOf(record->layout_policy())) : nullptr;
+  if (now == nullptr) return OkStatus();  // The command reports what is missing.
+  v1::Pool wanted = *now;
+  if (request.copies() != 0) wanted.set_copies(request.copies());
+  if (request.has_disk_class()) SetClassOf(wanted, request.disk_class());
+  const bool is_same = wanted.copies() == now->copies() && wanted.disk_class() == now->disk_class();
+  if (is_same || !wanted.has_disk_class()) return OkStatus();
+  ClusterShape disks;
+  for (const auto& [id, row] : map.servers)
+    disks.targets.Put(id, LookAtTarget(map, *parts.registry, row, WallTime()));
+  return CheckClassOfLayout(disks, wanted, request.less_safe());
+}
+
 Result<v1::Command> MakeCommand(const AdminContext& parts, const v1::SetLayoutRequest& request) {
   if (!parts.state->Serves()) {
     return Fail(ErrorCode::kNotLeader, "only the leader has the status of the chunkservers");
@@ -45,12 +67,14 @@ Result<v1::Command> MakeCommand(const AdminContext& parts, const v1::SetLayoutRe
   const std::unique_ptr<ReadView> view = parts.state->View();
   ASSIGN_OR_RETURN(const InodeId inode,
                    FindInode(*view, InodeId(request.inode()), request.path()));
+  RETURN_IF_ERROR(CheckClass(parts, request, *map, *view, inode));
   v1::Command command;
   v1::SetLayoutCommand& set = *command.mutable_set_layout();
   set.set_inode(inode.value);
   set.set_copies(request.copies());
   set.set_chunk_size(request.chunk_size());
   set.set_inherit(request.inherit());
+  if (request.has_disk_class()) set.set_disk_class(request.disk_class());
   return command;
 }
 

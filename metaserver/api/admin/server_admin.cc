@@ -12,6 +12,8 @@
 #include "metaserver/leader/disks/cluster_shape.h"
 #include "metaserver/leader/disks/release.h"
 #include "metaserver/leader/disks/repair_state.h"
+#include "metaserver/placement/layout_checks.h"
+#include "metaserver/placement/pool_progress.h"
 #include "metaserver/reports/health/timeline.h"
 #include "metaserver/runtime/chunkserver_disks.h"
 #include "metaserver/runtime/outcome.h"
@@ -27,7 +29,23 @@ constexpr uint64_t kLongestMaintenance = 30ull * 24 * 3600;  // seconds
 
 using RemoveDone = std::function<void(Result<v1::RemoveServerResponse>)>;
 
+Result<v1::Command> MakeSetClass(const AdminContext& parts, const v1::SetServerRequest& request) {
+  RETURN_IF_ERROR(CheckDiskClass(request.disk_class()));
+  if (!parts.state->Serves()) {
+    return Fail(ErrorCode::kNotLeader, "only the leader has the status of the chunkservers");
+  }
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts.maps->Get());
+  RETURN_IF_ERROR(CheckDiskClassChange(LookAtShape(*map, *parts.registry, parts.clock->WallNow()),
+                                       ServerId(request.server()), request.disk_class(),
+                                       request.less_safe()));
+  v1::Command command;
+  command.mutable_set_server()->set_server(request.server());
+  command.mutable_set_server()->set_disk_class(request.disk_class());
+  return command;
+}
+
 Result<v1::Command> MakeSetServer(const AdminContext& parts, const v1::SetServerRequest& request) {
+  if (request.has_disk_class()) return MakeSetClass(parts, request);
   const bool maintenance = request.state() == v1::SERVER_MAINTENANCE;
   if (maintenance &&
       (request.maintenance_seconds() == 0 || request.maintenance_seconds() > kLongestMaintenance)) {
@@ -71,6 +89,7 @@ void RecordAndReply(const AdminContext& parts, const v1::Command& event, const a
 
 // The code of the event, and what was done.
 std::pair<const char*, std::string> DescribeChange(const v1::SetServerRequest& request) {
+  if (request.has_disk_class()) return {"DISK_CLASS_SET", "given class " + request.disk_class()};
   if (request.state() == v1::SERVER_DRAINING) return {"SERVER_DRAINING", "drain requested"};
   if (request.state() != v1::SERVER_MAINTENANCE) return {"SERVER_IN_SERVICE", "put into service"};
   return {"SERVER_MAINTENANCE", fmt::format("put into maintenance for {}",
@@ -82,8 +101,10 @@ void ServeSetServer(const AdminContext& parts,
   const v1::SetServerRequest& request = call.request();
   Result<v1::Command> command = MakeSetServer(parts, request);
   if (!command.has_value()) return call.Fail(command.error());
-  LOG_INFO("server state changed server={} state={}", request.server(),
-           v1::ServerState_Name(request.state()));
+  if (!request.has_disk_class()) {
+    LOG_INFO("server state changed server={} state={}", request.server(),
+             v1::ServerState_Name(request.state()));
+  }
   const auto [code, what] = DescribeChange(request);
   const v1::Command event = MakeServerEvent(parts, code, request.server(), what, call.peer());
   ProposeFor(call, *parts.state, *std::move(command), [parts, event, call](const auto&) {
@@ -209,7 +230,8 @@ Result<v1::SkipGraceResponse> SkipGrace(const AdminContext& parts,
   return v1::SkipGraceResponse();
 }
 
-Result<v1::GetRepairResponse> GetRepair(const AdminContext& parts, const v1::GetRepairRequest&) {
+Result<v1::GetRepairResponse> GetRepair(const AdminContext& parts,
+                                        const v1::GetRepairRequest& request) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts.maps->Get());
   v1::GetRepairResponse response;
   *response.mutable_settings() = map->settings;
@@ -220,6 +242,10 @@ Result<v1::GetRepairResponse> GetRepair(const AdminContext& parts, const v1::Get
   const ClusterShape shape = LookAtShape(*map, *parts.registry, parts.clock->WallNow());
   for (v1::GroupRepair& repair : ListRepairs(shape, PolicyOf(*map), kMostRepairsListed)) {
     *response.add_groups() = std::move(repair);
+  }
+  if (request.with_pools()) {
+    for (v1::PoolProgress& pool : MeasurePools(shape, PolicyOf(*map)))
+      *response.add_pools() = std::move(pool);
   }
   const v1::Rebalance rebalance = parts.registry->rebalance();
   if (!rebalance.disks().empty()) *response.mutable_rebalance() = rebalance;

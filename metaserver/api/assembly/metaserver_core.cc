@@ -74,12 +74,13 @@ TrashPurger::Parts MetaserverCore::MakeTrashParts() {
   const auto shortage = [this] {
     const auto map = maps.Get();
     const SpaceShortage found = map ? FindShortage(**map, registry) : SpaceShortage();
-    if (found.urgent_bytes > 0 || found.free_bytes < found.least_free_bytes)
+    if (found.has_full_disk() || found.free_bytes < found.least_free_bytes)
       reserve.OnFullDataDisk();
     return found;
   };
   const auto publish = [this](std::optional<uint64_t> bytes) {
     registry.SetRoomInTrash(bytes);
+    registry.SetTrashOfClasses(retained.trash_shares().BytesByClass());
     reserve.SetExpectsDataSpace(bytes.has_value());
   };
   const auto writable = [this] { return reserve.Writable(); };

@@ -4,6 +4,7 @@
 
 #include "metaserver/api/metadata/pipeline.h"
 #include "metaserver/machine/quotas/quota_status.h"
+#include "namespace/pools.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -31,17 +32,23 @@ void HandleStatFs(const HandlerParts& parts,
                   const PendingRequest<v1::StatFsRequest, v1::StatFsResponse>& call) {
   const Result<v1::StateRecord> state = LoadState(*parts.state.View());
   if (!state) return call.Fail(state.error());
-  const Result<ClusterSpace::Space> space = parts.space.CurrentSpace();
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  // A file that is out of reach, as a removed one is, still has the cluster's figures.
+  const Result<v1::InodeRecord> record = LoadInode(*view, InodeId(call.request().quotas_of()));
+  const bool is_reached =
+      record && parts.authorizer.Reaches(*view, call.principal(), *record).value_or(false);
+  PoolId pool = kDefaultPool;
+  if (is_reached) {
+    pool = record->has_file() ? PoolId(record->file().layout().pool())
+                              : PoolOf(record->layout_policy());
+  }
+  const Result<ClusterSpace::Space> space = parts.space.SpaceOf(pool);
   if (!space) return call.Fail(space.error());
   v1::StatFsResponse response;
   response.set_total_bytes(space->total_bytes);
   response.set_available_bytes(space->available_bytes);
   response.set_inodes(state->inode_count());
-  const std::unique_ptr<ReadView> view = parts.state.View();
-  const InodeId inode(call.request().quotas_of());
-  // A file that is out of reach, as a removed one is, still has the cluster's figures.
-  const Result<v1::InodeRecord> record = LoadInode(*view, inode);
-  if (record && parts.authorizer.Reaches(*view, call.principal(), *record).value_or(false)) {
+  if (is_reached) {
     const Status shown = ShowQuotasAsSpace(*view, *record, parts.state.Now(), response);
     if (!shown.ok()) return call.Fail(shown);
   }

@@ -61,8 +61,13 @@ Result<v1::Command> ClusterResources::PlanCreation(const v1::Pool& pool,
   for (const auto& [id, record] : map.servers) {
     // The stored state outlasts the end of a maintenance.
     if (record.state() == v1::SERVER_DRAINING) continue;
+    if (!ClassAdmits(pool.disk_class(), record.disk_class())) continue;
     PlacementTarget disk = LookAtTarget(map, registry_, record, WallTime());
     if (disk.view.presence == ServerView::Presence::kAlive) disks.push_back(std::move(disk));
+  }
+  if (pool.has_disk_class() && disks.size() < pool.copies()) {
+    return Fail(ErrorCode::kUnavailable, "pool {} needs {} {} disks, and {} are up", pool.id(),
+                pool.copies(), pool.disk_class(), disks.size());
   }
   Prefer(disks, pool.copies(), [&](const PlacementTarget& disk) {
     return map.servers.at(disk.id).maintenance_until().seconds() <= state_.Now().seconds();
@@ -74,6 +79,7 @@ Result<v1::Command> ClusterResources::PlanCreation(const v1::Pool& pool,
   v1::Command command;
   v1::CreateGroupsCommand& create = *command.mutable_create_groups();
   create.set_pool(pool.id());
+  if (map.cluster_version >= kDiskClassesClusterVersion) create.set_copies(pool.copies());
   const uint32_t count =
       GroupCountFor(std::max(pool.copies(), 1u), static_cast<uint32_t>(servers.size()));
   RETURN_IF_ERROR(CheckRoomForGroups(map, count, pool.copies()));
@@ -137,7 +143,8 @@ Result<v1::ClusterMap> ClusterResources::FetchMap(const v1::FetchMapRequest& req
 
 // The balance moves groups to where the room is, so only the failure domains bound it. Of a server
 // that is drained nobody knows how long its groups still need it.
-ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map) const {
+ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map,
+                                                     const v1::Pool& pool) const {
   std::vector<PlacementTarget> disks;
   for (const auto& [id, record] : map.servers) {
     PlacementTarget disk = LookAtTarget(map, registry_, record, WallTime());
@@ -151,15 +158,16 @@ ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map) con
     return is_there(disk) && IsNearFull(disk.total_bytes, disk.available_bytes) &&
            !registry_.HasRoomElsewhere(disk.id);
   });
-  const v1::Pool* pool = map.FindPool(kDefaultPool);
-  const uint32_t copies = pool == nullptr ? 1 : std::max(pool->copies(), 1u);
+  const uint32_t copies = std::max(pool.copies(), 1u);
+  const uint64_t trash_bytes = registry_.RoomInTrashOf(pool.disk_class());
+  Prefer(disks, 1, [&](const PlacementTarget& disk) { return IsOfClass(disk, pool.disk_class()); });
   Prefer(disks, 1, is_there);
   Prefer(disks, copies, [](const PlacementTarget& disk) { return !disk.draining; });
   Space space = {RoomForFiles(disks, copies, &PlacementTarget::total_bytes),
                  RoomForFiles(disks, copies, &PlacementTarget::available_bytes)};
   const uint64_t used = space.total_bytes - std::min(space.total_bytes, space.available_bytes);
-  space.available_bytes += std::min(used, registry_.RoomInTrash() / copies);
-  const uint64_t trash_per_disk = registry_.RoomInTrash() / disks.size();
+  space.available_bytes += std::min(used, trash_bytes / copies);
+  const uint64_t trash_per_disk = trash_bytes / disks.size();
   space.has_full_disk = std::ranges::any_of(disks, [&](const PlacementTarget& disk) {
     return disk.available_bytes + trash_per_disk < disk.total_bytes / 50 &&
            !registry_.HasRoomElsewhere(disk.id);
@@ -167,19 +175,25 @@ ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map) con
   return {space, has_full_disk, 0};
 }
 
-ClusterResources::Room ClusterResources::CurrentRoom() const {
+// Pools without a class share their disks, and all show the figures of the default one.
+ClusterResources::Room ClusterResources::CurrentRoom(PoolId id) const {
   const auto map = maps_.Get();
   if (!map.has_value()) return {};
-  if ((*map)->servers.size() <= kMostDisksMeasuredAlways) return MeasureRoom(**map);
+  const v1::Pool* pool = (*map)->FindPool(id);
+  const v1::Pool* first = (*map)->FindPool(kDefaultPool);
+  if (first == nullptr) first = &v1::Pool::default_instance();
+  if (pool == nullptr || (!pool->has_disk_class() && !first->has_disk_class())) pool = first;
+  if ((*map)->servers.size() <= kMostDisksMeasuredAlways) return MeasureRoom(**map, *pool);
   const uint64_t look = registry_.look_count();
   absl::MutexLock lock(&room_mu_);
-  if (!room_ || room_->look != look) room_ = MeasureRoom(**map);
-  room_->look = look;
-  return *room_;
+  const auto [room, is_new] = rooms_.try_emplace(PoolId(pool->id()));
+  if (is_new || room->second.look != look) room->second = MeasureRoom(**map, *pool);
+  room->second.look = look;
+  return room->second;
 }
 
-Result<ClusterSpace::Space> ClusterResources::CurrentSpace() const {
-  if (const std::optional<Space> space = CurrentRoom().space) return *space;
+Result<ClusterSpace::Space> ClusterResources::SpaceOf(PoolId pool) const {
+  if (const std::optional<Space> space = CurrentRoom(pool).space) return *space;
   return Fail(ErrorCode::kUnavailable, "no chunkserver has reported its free space yet");
 }
 

@@ -12,6 +12,7 @@
 #include "metaserver/leader/sessions/cluster_view.h"
 #include "metaserver/runtime/map_cache.h"
 #include "metaserver/runtime/replicated_state.h"
+#include "namespace/pools.h"
 
 namespace cairn {
 
@@ -27,9 +28,10 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
   Status Locate(InodeId inode, v1::WhereResponse& where) const override;
   void DescribeServers(bool with_addresses, v1::ExplainWaitsResponse& response) const override;
   // From what the servers said in their last heartbeats; those that are gone count only if all are.
-  // All pools share the disks: the room is what files of the default pool would find in it.
-  Result<Space> CurrentSpace() const override;
-  bool NearFull() const override { return CurrentRoom().is_near_full; }
+  // The room is what files of the default pool would find on the disks of its class.
+  Result<Space> CurrentSpace() const override { return SpaceOf(kDefaultPool); }
+  Result<Space> SpaceOf(PoolId pool) const override;
+  bool NearFull() const override { return CurrentRoom(kDefaultPool).is_near_full; }
   void NoteReadTimes(const v1::ActivityReport& report) override { registry_.NoteReadTimes(report); }
   uint64_t CountPowerLosses() const override {
     const auto map = maps_.Get();
@@ -42,8 +44,8 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
     bool is_near_full = false;
     uint64_t look = 0;  // The monitor had looked so often.
   };
-  Room CurrentRoom() const;
-  Room MeasureRoom(const MapSnapshot& map) const;
+  Room CurrentRoom(PoolId pool) const;
+  Room MeasureRoom(const MapSnapshot& map, const v1::Pool& pool) const;
   Result<v1::Command> PlanCreation(const v1::Pool& pool, const MapSnapshot& map) const;
   Status CheckCreated(PoolId pool, const Result<v1::Outcome>& outcome);
   void FinishCreation(PoolId pool, const Status& status);
@@ -52,7 +54,7 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
   MapCache& maps_;
   ServerRegistry& registry_;
   mutable absl::Mutex room_mu_;
-  mutable std::optional<Room> room_ ABSL_GUARDED_BY(room_mu_);
+  mutable std::map<PoolId, Room> rooms_ ABSL_GUARDED_BY(room_mu_);
   absl::Mutex creation_mu_;
   // Those who wait for the groups of a pool, while they are being made.
   std::map<PoolId, std::vector<std::function<void(Status)>>> creations_

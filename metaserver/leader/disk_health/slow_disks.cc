@@ -256,9 +256,9 @@ std::optional<ServerId> SlowDisks::ChooseDisk(BootTime now) const {
 // test has other peers.
 std::optional<ServerId> SlowDisks::ChoosePeer(const std::vector<ServerId>& chosen,
                                               BootTime now) const {
-  std::optional<std::tuple<int, int, bool, bool, uint64_t>> best;
+  std::optional<std::tuple<int, int, bool, bool, bool, uint64_t>> best;
   std::optional<ServerId> peer;
-  const std::string& rack = disks_.at(chosen.front()).site.rack;
+  const DiskSite& site = disks_.at(chosen.front()).site;
   for (const auto& [id, disk] : disks_) {
     if (disk.slow || !disk.IsPresent(now) || std::ranges::count(chosen, id) > 0) continue;
     int same_chunkserver = 0;
@@ -267,7 +267,8 @@ std::optional<ServerId> SlowDisks::ChoosePeer(const std::vector<ServerId>& chose
       same_chunkserver += disks_.at(other).site.chunkserver == disk.site.chunkserver ? 1 : 0;
       same_host += disks_.at(other).site.host == disk.site.host ? 1 : 0;
     }
-    const std::tuple rank(same_chunkserver, same_host, disk.site.rack != rack, disk.IsSuspect(now),
+    const std::tuple rank(same_chunkserver, same_host, disk.site.disk_class != site.disk_class,
+                          disk.site.rack != site.rack, disk.IsSuspect(now),
                           MixBits(MixBits(last_number_) + id.value));
     if (best && rank >= *best) continue;
     best = rank;
@@ -286,7 +287,7 @@ void SlowDisks::BeginTest(BootTime now) {
     chosen.push_back(*peer);
   }
   const auto tested = [&](ServerId each) {
-    return TestedDisk{each, disks_.at(each).site.host, {}};
+    return TestedDisk{each, disks_.at(each).site.host, {}, disks_.at(each).site.disk_class};
   };
   // The time keeps the numbers of different leaders apart.
   last_number_ = std::max(last_number_ + 1, static_cast<uint64_t>(now.since_boot.count()));

@@ -25,6 +25,7 @@ struct DiskSite {
   ServerId chunkserver;
   std::string host;
   std::string rack;
+  std::string disk_class{};
 };
 
 // The whole cluster runs one test at a time, so tests neither disturb each other nor cost more in a

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/disk_class.h"
+
 namespace cairn {
 namespace {
 
@@ -54,6 +56,10 @@ std::vector<SpeedComparison> CompareSpeeds(const TestedDisk& disk,
                                            const std::array<TestedDisk, 2>& peers) {
   std::vector<SpeedComparison> comparisons;
   if (const auto links = CompareLinks(disk, peers[0], peers[1])) comparisons.push_back(*links);
+  if (disk.disk_class == kHddClass &&
+      (peers[0].disk_class == kSsdClass || peers[1].disk_class == kSsdClass)) {
+    return comparisons;
+  }
   const v1::SpeedTestResult& own = disk.result;
   const v1::SpeedTestResult& first = peers[0].result;
   const v1::SpeedTestResult& second = peers[1].result;

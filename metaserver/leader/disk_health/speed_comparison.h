@@ -24,6 +24,7 @@ struct TestedDisk {
   ServerId id;
   std::string host;
   v1::SpeedTestResult result;  // It is empty until the disk has reported.
+  std::string disk_class{};
 };
 
 // A disk is credited with all the work that its device or link did during the test, so a busy one
@@ -39,7 +40,8 @@ struct SpeedComparison {
   bool HasRecovered() const;
 };
 
-// Returns the measures of which all figures are there, the link first. A link's figure is the best
+// Returns the measures of which all figures are there, the link first. The device of an HDD is not
+// compared with an SSD. A link's figure is the best
 // of what the two peers and the disk itself have measured, so none of them alone can blame it.
 std::vector<SpeedComparison> CompareSpeeds(const TestedDisk& disk,
                                            const std::array<TestedDisk, 2>& peers);

@@ -73,6 +73,7 @@ PlacementTarget LookAtTarget(const MapSnapshot& map, const ServerRegistry& regis
   target.chunkserver = ChunkserverOf(record);
   target.host = record.host();
   target.rack = record.rack();
+  target.disk_class = record.disk_class();
   target.draining = record.state() == v1::SERVER_DRAINING;
   target.in_maintenance = InMaintenance(record, now);
   registry.Describe(record, target);
@@ -105,7 +106,7 @@ MovePolicy PolicyOf(const MapSnapshot& map) {
 
 ShapeDigest DigestShape(const MapSnapshot& map, const ServerRegistry& registry, WallTime now) {
   const MovePolicy policy = PolicyOf(map);
-  ShapeDigest digest{map.version, 0};
+  ShapeDigest digest{MixBits(map.version) + map.cluster_version, 0};
   const auto add = [](uint64_t& sum, uint64_t value) { sum = MixBits(sum) + value; };
   for (const auto& [id, record] : map.servers) {
     const PlacementTarget target = LookAtTarget(map, registry, record, now);
@@ -113,7 +114,7 @@ ShapeDigest DigestShape(const MapSnapshot& map, const ServerRegistry& registry, 
     add(digest.sizes, StepOf(target.available_bytes));
     add(digest.sizes, StepOf(target.stored_bytes.value_or(0)));
     registry.ReadCounters(id, [&](const ServerCounters& counters) {
-      add(digest.standing, counters.led_groups_sum);
+      add(digest.standing, counters.led_groups_sum + counters.detected_class.size());
       add(digest.sizes, StepOf(counters.led_bytes));
     });
   }

@@ -8,6 +8,7 @@
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/placement/plan_shunning.h"
 #include "metaserver/placement/plan_slow_members.h"
+#include "metaserver/placement/pool_progress.h"
 #include "metaserver/placement/rebalance_progress.h"
 #include "metaserver/runtime/map_pages.h"
 #include "metaserver/runtime/outcome.h"
@@ -125,9 +126,47 @@ Result<bool> MoveMonitor::Plan(const Occasion& occasion) {
     absl::MutexLock lock(&mu_);
     plan_took_ = clock_.Now() - began;
   }
-  if (updates.empty()) return PlanGenerations(occasion.term, map, shape);
+  const bool moves_nothing = updates.empty();
   RETURN_IF_ERROR(ProposeGroups(state_, occasion.term, std::move(updates)));
-  return false;
+  ASSIGN_OR_RETURN(const bool knows_classes, RecordDetectedClasses(map));
+  ASSIGN_OR_RETURN(const bool has_minimums, RaiseMinActive(shape));
+  if (!moves_nothing || !knows_classes || !has_minimums) return false;
+  return PlanGenerations(occasion.term, map, shape);
+}
+
+// The first detection stays, so that no change of a kernel or a controller moves data. A large
+// cluster that was just upgraded needs several plans, which keeps repairs from waiting.
+Result<bool> MoveMonitor::RecordDetectedClasses(const MapSnapshot& map) {
+  constexpr int kMaxClassesPerPlan = 100;
+  if (map.cluster_version < kDiskClassesClusterVersion) return true;
+  int recorded = 0;
+  for (const auto& [id, record] : map.servers) {
+    if (!record.disk_class().empty()) continue;
+    std::string detected;
+    registry_.ReadCounters(id, [&](const ServerCounters& told) { detected = told.detected_class; });
+    if (detected.empty()) continue;
+    v1::Command command;
+    command.mutable_set_server()->set_server(id.value);
+    command.mutable_set_server()->set_disk_class(detected);
+    command.mutable_set_server()->set_is_detected(true);
+    RETURN_IF_ERROR(state_.ProposeAndWait(std::move(command)));
+    LOG_INFO("disk class detected disk={} class={}", id, detected);
+    if (++recorded == kMaxClassesPerPlan) break;
+  }
+  return recorded == 0;
+}
+
+Result<bool> MoveMonitor::RaiseMinActive(const ClusterShape& shape) {
+  for (const auto& [id, pool] : *shape.pools) {
+    if (!pool.has_next_min_active() || !HasAllCopies(shape, pool)) continue;
+    v1::Command command;
+    command.mutable_set_pool()->set_pool(id.value);
+    command.mutable_set_pool()->set_reached_copies(pool.copies());
+    RETURN_IF_ERROR(StatusOfOutcome(state_.ProposeAndWait(std::move(command))));
+    LOG_INFO("pool has all its copies pool={} min_active={}", id, pool.next_min_active());
+    return false;
+  }
+  return true;
 }
 
 // Between two primaries nobody tells a group's size for a moment.
@@ -161,11 +200,12 @@ void MoveMonitor::TellProgress(v1::Rebalance rebalance) {
 // The groups of the new generation are made when the first file asks for them.
 Result<bool> MoveMonitor::PlanGenerations(Term term, const MapSnapshot& map,
                                           const ClusterShape& shape) {
-  const auto targets = static_cast<uint32_t>(std::ranges::count_if(map.servers, [&](auto& entry) {
-    return entry.second.state() != v1::SERVER_DRAINING &&
-           shape.targets.at(entry.first).view.presence == ServerView::Presence::kAlive;
-  }));
   for (const auto& [id, pool] : map.pools) {
+    const auto is_usable = [&disk_class = pool.disk_class()](const auto& entry) {
+      return !entry.second.draining && IsOfClass(entry.second, disk_class) &&
+             entry.second.view.presence == ServerView::Presence::kAlive;
+    };
+    const auto targets = static_cast<uint32_t>(std::ranges::count_if(shape.targets, is_usable));
     if (!IsOutgrown(pool, targets)) continue;
     // New files are better off in the old groups than without any.
     const auto all_disks = static_cast<uint32_t>(map.servers.size());

@@ -45,6 +45,9 @@ class MoveMonitor {
   Result<bool> Plan(const Occasion& occasion);
   void KeepSizes(ClusterShape& shape);
   void TellProgress(v1::Rebalance rebalance);
+  // These two return whether there was nothing to commit.
+  Result<bool> RecordDetectedClasses(const MapSnapshot& map);
+  Result<bool> RaiseMinActive(const ClusterShape& shape);
   // A cluster that has grown gets more groups for its new files. Returns whether it needs none.
   Result<bool> PlanGenerations(Term term, const MapSnapshot& map, const ClusterShape& shape);
 

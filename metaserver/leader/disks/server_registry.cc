@@ -67,6 +67,7 @@ void TakeCounters(const v1::HeartbeatRequest& request, ServerCounters& counters)
   counters.activity = request.activity();
   counters.activity.clear_disks();
   counters.fences_known = request.fences_known();
+  counters.detected_class = IsDiskClass(request.detected_class()) ? request.detected_class() : "";
   counters.hung_ms = std::min(request.hung_ms(), kLongestHangMs);
 }
 
@@ -301,7 +302,9 @@ void ServerRegistry::NoteSpeeds(const v1::HeartbeatRequest& request,
   if (request.incarnation() != record.incarnation()) return;
   absl::MutexLock lock(&mu_);
   if (!CheckWelcomeLocked(ServerId(record.id()), Incarnation(request.incarnation())).ok()) return;
-  slow_.NoteHeartbeat(request, {ChunkserverOf(record), record.host(), record.rack()}, clock_.Now());
+  slow_.NoteHeartbeat(request,
+                      {ChunkserverOf(record), record.host(), record.rack(), record.disk_class()},
+                      clock_.Now());
 }
 
 void ServerRegistry::NoteReadTimes(const v1::ActivityReport& report) {
@@ -529,6 +532,18 @@ void ServerRegistry::SetRoomInTrash(std::optional<uint64_t> bytes) {
 uint64_t ServerRegistry::RoomInTrash() const {
   absl::ReaderMutexLock lock(&mu_);
   return room_in_trash_.value_or(0);
+}
+
+void ServerRegistry::SetTrashOfClasses(std::map<std::string, uint64_t> bytes) {
+  absl::MutexLock lock(&mu_);
+  trash_of_classes_ = std::move(bytes);
+}
+
+uint64_t ServerRegistry::RoomInTrashOf(const std::string& disk_class) const {
+  if (disk_class.empty()) return RoomInTrash();
+  absl::ReaderMutexLock lock(&mu_);
+  const auto found = trash_of_classes_.find(disk_class);
+  return found == trash_of_classes_.end() ? 0 : std::min(found->second, room_in_trash_.value_or(0));
 }
 
 bool ServerRegistry::HasRoomElsewhere(ServerId disk) const {

@@ -58,6 +58,7 @@ struct ServerCounters {
   // These two sum up `usage`: a hash of the ids, and the bytes.
   uint64_t led_groups_sum = 0;
   uint64_t led_bytes = 0;
+  std::string detected_class{};  // Empty unless it is a valid one.
 };
 
 // Why a directory that bears the id of a disk is not in service.
@@ -161,6 +162,9 @@ class ServerRegistry {
   // disk refuses a write for good (rule S8). Restart() leaves it alone.
   void SetRoomInTrash(std::optional<uint64_t> bytes);
   uint64_t RoomInTrash() const;
+  // The same by the class of the files' pools, as last measured.
+  void SetTrashOfClasses(std::map<std::string, uint64_t> bytes);
+  uint64_t RoomInTrashOf(const std::string& disk_class) const;
 
   CopyTally& copy_tally() { return copy_tally_; }
 
@@ -224,6 +228,7 @@ class ServerRegistry {
   v1::Rebalance rebalance_ ABSL_GUARDED_BY(mu_);
   std::set<ServerId> room_elsewhere_ ABSL_GUARDED_BY(mu_);
   std::optional<uint64_t> room_in_trash_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, uint64_t> trash_of_classes_ ABSL_GUARDED_BY(mu_);
   SlowDisks slow_ ABSL_GUARDED_BY(mu_);
 };
 

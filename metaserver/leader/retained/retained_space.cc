@@ -53,7 +53,7 @@ Status RetainedSpace::Tick(const ServerRegistry& registry) {
   }
   if (has_lost_groups_) group_scan_.Tick(*state);
   if (state->books().era() == 0) return OkStatus();  // No block has ever been shared.
-  is_disk_full_ = map && FindShortage(**map, registry).urgent_bytes > 0;
+  is_disk_full_ = map && FindShortage(**map, registry).has_full_disk();
   prune_scan_.Tick(*state);
   if (is_disk_full_) prune_scan_.Hurry();
   state->books().snapshot_count() > 0 ? snapshot_scan_.Tick(*state) : held_.Set(std::nullopt);

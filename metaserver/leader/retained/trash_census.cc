@@ -99,6 +99,8 @@ class TrashCensus {
     file.allocated_bytes =
         SummaryOf(kept->inode()).allocated_bytes * CopiesOf(*map_, kept->inode().file().layout());
     file.stored_bytes = kept->disk_bytes();
+    const v1::Pool* pool = map_->FindPool(PoolId(kept->inode().file().layout().pool()));
+    if (pool != nullptr) file.victim.disk_class = pool->disk_class();
     files_.push_back(std::move(file));
     linked_.erase(entry->inode());
     files_.back().is_measured = AddLayers(view, kept->inode()).ok();
@@ -147,6 +149,7 @@ class TrashCensus {
 
   static void Merge(File& file, File& merged) {
     merged.entry = file.entry;
+    merged.victim.disk_class = file.victim.disk_class;
     merged.is_protected |= file.is_protected;
     merged.victim.disk_bytes += file.victim.disk_bytes;
     std::ranges::move(file.victim.entries, std::back_inserter(merged.victim.entries));
@@ -156,12 +159,16 @@ class TrashCensus {
     if (file.victim.disk_bytes == 0) return;
     TrashShare& share = file.is_protected ? tally_.last_resort : tally_.by_owner[file.entry.uid()];
     share.disk_bytes += file.victim.disk_bytes;
-    if (share.oldest.size() < kMaxVictimsOfShare) share.oldest.push_back(std::move(file.victim));
+    if (!file.victim.disk_class.empty())
+      tally_.bytes_by_class[file.victim.disk_class] += file.victim.disk_bytes;
+    if (++listed_[{&share, file.victim.disk_class}] <= kMaxVictimsOfShare)
+      share.oldest.push_back(std::move(file.victim));
   }
 
   const ScanParts& parts_;
   const PacedScan& scan_;
   TrashTally tally_;
+  std::map<std::pair<const TrashShare*, std::string>, size_t> listed_;  // Victims, by class.
   std::map<uint64_t, File> linked_;     // By inode. Further entries of these are to come.
   std::map<InodeId, Family> families_;  // By their common layer.
   // The rest belongs to the current page. Each prune has a claim.

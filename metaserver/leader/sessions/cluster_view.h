@@ -27,6 +27,8 @@ class ClusterSpace {
   };
   virtual ~ClusterSpace() = default;
   virtual Result<Space> CurrentSpace() const = 0;
+  // It differs only if this pool or the default one has a disk class.
+  virtual Result<Space> SpaceOf(PoolId /*pool*/) const { return CurrentSpace(); }
   // Whether some disk is, and its groups cannot go elsewhere: mounts should not hold writes back.
   virtual bool NearFull() const = 0;
 };

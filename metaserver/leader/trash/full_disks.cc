@@ -1,6 +1,7 @@
 #include "metaserver/leader/trash/full_disks.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -73,9 +74,25 @@ bool NeedsRepairs(const ClusterShape& shape, size_t usable_disks) {
   });
 }
 
+// Returns the most copies of a pool, for each class that restricts one to some of the disks.
+std::map<std::string, uint32_t> FindClassesInUse(const MapSnapshot& map) {
+  std::map<std::string, uint32_t> classes;
+  for (const auto& [id, pool] : map.pools) {
+    const auto is_other = [&disk_class = pool.disk_class()](const auto& entry) {
+      return entry.second.disk_class() != disk_class;
+    };
+    if (!pool.has_disk_class() || pool.is_removed() || std::ranges::none_of(map.servers, is_other))
+      continue;
+    classes[pool.disk_class()] = std::max(classes[pool.disk_class()], pool.copies());
+  }
+  return classes;
+}
+
 // With `wanted_bytes`, the space that moves between the disks would regain counts as free.
-SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSnapshot& map,
-                         const ServerRegistry& registry, std::optional<double> wanted_bytes) {
+// The full disks of `other_classes` are left to the shortages of those.
+SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, uint32_t copies,
+                         const ServerRegistry& registry, std::optional<double> wanted_bytes,
+                         const std::map<std::string, uint32_t>& other_classes) {
   std::vector<DiskRoom> rooms;
   std::vector<DiskRoom> free_rooms;
   std::vector<DiskRoom> margins;
@@ -87,12 +104,10 @@ SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSna
     rooms.push_back({&disk, std::min(room, static_cast<double>(disk.total_bytes))});
     free_rooms.push_back({&disk, available});
     margins.push_back({&disk, static_cast<double>(disk.total_bytes) * kPercentAboveNearFull / 100});
-    if (registry.HasRoomElsewhere(disk.id)) continue;
+    if (registry.HasRoomElsewhere(disk.id) || other_classes.contains(disk.disk_class)) continue;
     of_fullest = std::max(of_fullest, BytesToFree(available, kPercentForWrites,
                                                   static_cast<double>(disk.total_bytes)));
   }
-  const v1::Pool* pool = map.FindPool(kDefaultPool);
-  const uint32_t copies = pool == nullptr ? 1 : std::max(pool->copies(), 1u);
   double free_bytes = FailureDomains(free_rooms).RoomForFiles(copies);
   const double whole = FailureDomains(rooms).RoomForFiles(copies);
   if (wanted_bytes) free_bytes = std::max(free_bytes, whole - *wanted_bytes / copies);
@@ -108,6 +123,47 @@ SpaceShortage ShortageOf(const std::vector<PlacementTarget>& disks, const MapSna
           .least_free_bytes = FailureDomains(margins).RoomForFiles(copies) * copies};
 }
 
+// Purging the files of pools without a class helps only if they take a good part of these disks.
+bool HoldsOtherPools(const ClusterShape& shape, const std::string& disk_class) {
+  constexpr double kLeastPartOfOtherPools = 0.25;
+  double all = 0;
+  double others = 0;
+  for (const auto& [id, group] : *shape.groups) {
+    const auto size = shape.sizes.find(id);
+    if (size == shape.sizes.end()) continue;
+    for (const v1::Member& member : group.members()) {
+      const PlacementTarget* disk = shape.targets.Find(ServerId(member.server()));
+      if (disk == nullptr || disk->disk_class != disk_class) continue;
+      all += static_cast<double>(size->second.bytes);
+      if (ClassOf(shape, group).empty()) others += static_cast<double>(size->second.bytes);
+    }
+  }
+  return others > kLeastPartOfOtherPools * all;
+}
+
+std::vector<ClassShortage> FindClassShortages(const std::vector<PlacementTarget>& all_disks,
+                                              const std::map<std::string, uint32_t>& classes,
+                                              const MapSnapshot& map,
+                                              const ServerRegistry& registry) {
+  std::vector<ClassShortage> shortages;
+  for (const auto& [disk_class, copies] : classes) {
+    std::vector<PlacementTarget> disks;
+    for (const PlacementTarget& disk : all_disks) {
+      if (disk.disk_class == disk_class) disks.push_back(disk);
+    }
+    const SpaceShortage found = ShortageOf(disks, copies, registry, std::nullopt, {});
+    if (!found.is_low) continue;
+    const auto missing = static_cast<uint64_t>(std::min(
+        BytesToFree(found.free_bytes, kPercentAboveNearFull, found.capacity_bytes), 1.8e19));
+    ClassShortage& shortage = shortages.emplace_back(
+        ClassShortage{disk_class, std::max(missing, found.urgent_bytes), found.urgent_bytes});
+    shortage.holds_other_pools =
+        shortage.excess_bytes > 0 &&
+        HoldsOtherPools(LookAtShape(map, registry, WallTime()), disk_class);
+  }
+  return shortages;
+}
+
 }  // namespace
 
 SpaceShortage FindShortage(const MapSnapshot& map, const ServerRegistry& registry) {
@@ -121,7 +177,11 @@ SpaceShortage FindShortage(const MapSnapshot& map, const ServerRegistry& registr
       absent.push_back(std::move(disk));
     }
   }
-  const SpaceShortage now = ShortageOf(disks, map, registry, std::nullopt);
+  const v1::Pool* pool = map.FindPool(kDefaultPool);
+  const uint32_t copies = pool == nullptr ? 1 : std::max(pool->copies(), 1u);
+  const std::map<std::string, uint32_t> classes = FindClassesInUse(map);
+  SpaceShortage now = ShortageOf(disks, copies, registry, std::nullopt, classes);
+  now.classes = FindClassShortages(disks, classes, map, registry);
   if (now.excess_bytes == 0) return now;
 
   const ClusterShape shape = LookAtShape(map, registry, WallTime());
@@ -131,7 +191,8 @@ SpaceShortage FindShortage(const MapSnapshot& map, const ServerRegistry& registr
     disk.stored_bytes = disk.stored_bytes.value_or(0) - stale;
     disk.available_bytes += stale;
   }
-  SpaceShortage lasting = ShortageOf(disks, map, registry, WantedBytes(map, sizes));
+  SpaceShortage lasting = ShortageOf(disks, copies, registry, WantedBytes(map, sizes), classes);
+  lasting.classes = now.classes;
   lasting.transient_bytes = now.urgent_bytes - std::min(now.urgent_bytes, lasting.urgent_bytes);
   lasting.is_degraded = NeedsRepairs(shape, disks.size());
   if (MayBeOneReboot(absent)) lasting.excess_bytes = lasting.urgent_bytes;

@@ -102,7 +102,12 @@ SpaceShortage TrashPurger::MeasureShortage(const v1::TrashBooks& trash) {
   return shortage;
 }
 
-bool TrashPurger::CanFreeChunks(const v1::TrashBooks& trash) const {
+// Writers to a full class must not wait for the trash of another one.
+bool TrashPurger::CanFreeChunks(const v1::TrashBooks& trash, const SpaceShortage& shortage) const {
+  const auto stays_full = [&](const ClassShortage& each) {
+    return each.urgent_bytes > 0 && parts_.shares->IsExhaustedFor(each);
+  };
+  if (is_fair_ && std::ranges::any_of(shortage.classes, stays_full)) return false;
   const bool frees_nothing =
       is_fair_ && trash.sums().disk_bytes() == 0 && parts_.shares->IsExhausted(parts_.clock.Now());
   return trash.large().rows() > 0 && !frees_nothing;
@@ -117,9 +122,9 @@ void TrashPurger::Tick() {
   const SpaceShortage shortage = MeasureShortage(trash);
   task_.SetBacklog(parts_.state.Serves() ? CountDueEntries(*view, trash) : 0);
   forecast_.Tick(*view, trash,
-                 {.can_purge = CanFreeChunks(trash),
+                 {.can_purge = CanFreeChunks(trash, shortage),
                   .disks_free_space = shortage.transient_bytes > 0,
-                  .has_full_disk = shortage.urgent_bytes > 0});
+                  .has_full_disk = shortage.has_full_disk()});
   if (!state->books().has_trash()) return;
   if (!parts_.state.Serves()) {
     absl::MutexLock lock(&mu_);
@@ -145,7 +150,7 @@ std::string TrashPurger::FindTrouble() {
       parts_.clock.Now() - *last_metadata_purge_ <= kEarlyPurgeIsReportedFor) {
     return "the leader's disk was nearly full, and entries were purged early within the last hour";
   }
-  if (!shortage.is_low || !last_early_purge_ ||
+  if ((!shortage.is_low && shortage.classes.empty()) || !last_early_purge_ ||
       parts_.clock.Now() - *last_early_purge_ > kEarlyPurgeIsReportedFor) {
     return "";
   }
@@ -168,6 +173,27 @@ void TrashPurger::PlanForDisks(const SpaceShortage& shortage, v1::TrashCommand::
   last_early_purge_ = parts_.clock.Now();
   purge.set_disk_bytes(excess - released);
   purge.set_event("disk space is low, so large files are purged from the trash early");
+}
+
+// A class gives up its own files, one command each tick, and only while the cluster as a whole
+// asks for none.
+void TrashPurger::PlanForClasses(const SpaceShortage& shortage, v1::TrashCommand::Purge& purge) {
+  const auto is_short = [](const ClassShortage& each) { return each.excess_bytes > 0; };
+  const bool has_shortage = is_fair_ && std::ranges::any_of(shortage.classes, is_short);
+  if (has_shortage) parts_.recount();
+  if (!std::exchange(was_class_short_, has_shortage) || !has_shortage) return;
+  const uint64_t released = forecast_.released_bytes();
+  for (ClassShortage each : shortage.classes) {
+    if (!purge.victims().empty()) return;
+    each.excess_bytes -= std::min(each.excess_bytes, released);
+    each.urgent_bytes -= std::min(each.urgent_bytes, released);
+    parts_.shares->Take(each, parts_.clock.Now(), purge);
+    if (purge.victims().empty()) continue;
+    last_early_purge_ = parts_.clock.Now();
+    purge.set_event(fmt::format(
+        "space on the {} disks is low, so their large files are purged from the trash early",
+        each.disk_class));
+  }
 }
 
 // With less than twice its reserve left, the leader drops a tenth at a time. Nearer to the reserve
@@ -234,6 +260,7 @@ std::optional<v1::TrashCommand::Purge> TrashPurger::Plan(const v1::TrashBooks& t
   v1::TrashCommand::Purge purge;
   absl::MutexLock lock(&mu_);
   PlanForDisks(trash.large().rows() == 0 ? SpaceShortage() : shortage, purge);
+  if (trash.large().rows() > 0) PlanForClasses(shortage, purge);
   PlanForMetadata(trash, purge);
   RecordLivePeak(trash, purge);
   const bool gives_way = !purge.event().empty();

@@ -1,11 +1,13 @@
 // Purges the trash on the leader: what is due, and what has to give way (rule S8).
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -28,6 +30,13 @@ struct SpaceShortage {
   double free_bytes = 0;
   double least_free_bytes = 0;  // With less, mounts would soon stop buffering writes.
   bool is_degraded = false;     // Copies are missing, or a disk is being drained.
+  // The full disks of these classes do not count above.
+  std::vector<ClassShortage> classes{};
+
+  bool has_full_disk() const {
+    return urgent_bytes > 0 ||
+           std::ranges::any_of(classes, [](const auto& each) { return each.urgent_bytes > 0; });
+  }
 };
 
 // Thread-safe, and must outlive the proposals of its state.
@@ -56,11 +65,13 @@ class TrashPurger {
   SpaceShortage MeasureShortage(const v1::TrashBooks& trash);
   void ApplyThreshold(const v1::TrashBooks& trash, SpaceShortage& shortage)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  bool CanFreeChunks(const v1::TrashBooks& trash) const;
+  bool CanFreeChunks(const v1::TrashBooks& trash, const SpaceShortage& shortage) const;
   // Returns nothing if there is nothing to do.
   std::optional<v1::TrashCommand::Purge> Plan(const v1::TrashBooks& trash,
                                               const SpaceShortage& shortage);
   void PlanForDisks(const SpaceShortage& shortage, v1::TrashCommand::Purge& purge)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void PlanForClasses(const SpaceShortage& shortage, v1::TrashCommand::Purge& purge)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void PlanForMetadata(const v1::TrashBooks& trash, v1::TrashCommand::Purge& purge)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -79,6 +90,7 @@ class TrashPurger {
   std::optional<BootTime> transient_since_ ABSL_GUARDED_BY(mu_);
   std::optional<BootTime> last_early_purge_ ABSL_GUARDED_BY(mu_);
   bool was_short_ ABSL_GUARDED_BY(mu_) = false;
+  bool was_class_short_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<BootTime> metadata_short_since_ ABSL_GUARDED_BY(mu_);
   uint64_t entries_before_shortage_ ABSL_GUARDED_BY(mu_) = 0;
   std::optional<BootTime> last_metadata_purge_ ABSL_GUARDED_BY(mu_);

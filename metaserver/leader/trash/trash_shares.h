@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
@@ -16,6 +17,7 @@ namespace cairn {
 struct TrashVictim {
   uint64_t disk_bytes = 0;
   std::vector<v1::TrashCommand::Erase::Entry> entries;  // One for each hard link or clone.
+  std::string disk_class{};                             // Of its pool.
 };
 
 struct TrashShare {
@@ -27,6 +29,19 @@ struct TrashTally {
   std::map<uint32_t, TrashShare> by_owner;
   TrashShare last_resort;  // Files that are protected, are being restored, or free little.
   BootTime valid_until;
+  std::map<std::string, uint64_t> bytes_by_class{};  // Of the pools that have a class.
+};
+
+// The disks of one class are nearly full, whatever the others have left (decision 0070).
+struct ClassShortage {
+  std::string disk_class;
+  uint64_t excess_bytes = 0;
+  uint64_t urgent_bytes = 0;
+  bool holds_other_pools = false;  // Pools without a class take a good part of these disks.
+
+  bool IsEasedBy(const TrashVictim& victim) const {
+    return victim.disk_class.empty() ? holds_other_pools : victim.disk_class == disk_class;
+  }
 };
 
 // Thread-safe.
@@ -37,8 +52,13 @@ class TrashShares {
   // Adds victims until they free `bytes` or fill the command. The last resort goes only to reach
   // `urgent_bytes`. Adds none if the tally is out of date.
   void Take(uint64_t bytes, uint64_t urgent_bytes, BootTime now, v1::TrashCommand::Purge& purge);
+  // The same, among the files that ease this shortage.
+  void Take(const ClassShortage& shortage, BootTime now, v1::TrashCommand::Purge& purge);
   // Returns whether a valid tally has found nothing to free.
   bool IsExhausted(BootTime now) const;
+  // Returns whether the last tally has found nothing that eases this shortage.
+  bool IsExhaustedFor(const ClassShortage& shortage) const;
+  std::map<std::string, uint64_t> BytesByClass() const;
 
  private:
   mutable absl::Mutex mu_;

@@ -63,7 +63,21 @@ uint32_t VersionFor(const v1::SnapshotCommand& snapshot) {
                                                              : kBooksClusterVersion;
 }
 
+uint32_t VersionFor(const v1::SetPoolCommand& set) {
+  const bool moves_data = set.copies() != 0 || set.has_disk_class() || set.reached_copies() != 0;
+  return moves_data ? kDiskClassesClusterVersion : kFirstClusterVersion;
+}
+
+uint32_t VersionFor(const v1::SetServerCommand& set) {
+  return set.disk_class().empty() ? kFirstClusterVersion : kDiskClassesClusterVersion;
+}
+
+uint32_t VersionFor(const v1::SetLayoutCommand& set) {
+  return set.has_disk_class() ? kDiskClassesClusterVersion : kFirstClusterVersion;
+}
+
 uint32_t VersionFor(const v1::CreateGroupsCommand& create) {
+  if (create.copies() != 0) return kDiskClassesClusterVersion;
   return create.servers().empty() ? kFirstClusterVersion : kLargeMapClusterVersion;
 }
 
@@ -119,8 +133,10 @@ CommandTraits TraitsOfClusterCommand(const v1::Command& c) {
                                            kNoQuota, kNoFreeze);
     case C::kUpdateGroups:      return Row(UpdateGroups, 1, kNone, kNoQuota, kNoFreeze);
     case C::kActivateGroups:    return Row(ActivateGroups, 1, kNone, kNoQuota, kNoFreeze);
-    case C::kSetPool:           return Row(SetPool, 1, kNone, kNoQuota, kNoFreeze);
-    case C::kSetServer:         return Row(SetServer, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kSetPool:           return Row(SetPool, VersionFor(c.set_pool()), kNone, kNoQuota,
+                                           kNoFreeze);
+    case C::kSetServer:         return Row(SetServer, VersionFor(c.set_server()), kNone, kNoQuota,
+                                           kNoFreeze);
     case C::kSetQuota:          return Row(SetQuota, kBooksClusterVersion, kNone, kNoQuota,
                                            kNoFreeze);
     case C::kSetExport:         return Row(SetExport, kExportsVersion, kNone, kNoQuota, kNoFreeze);
@@ -154,7 +170,8 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
                                            kNoQuota, kNoFreeze, nullptr, kDuringRestore);
     case C::kLock:              return Row(Lock, 1, RoomFor(c.lock()), kNoQuota, kNoFreeze,
                                            &c.lock().id());
-    case C::kSetLayout:         return Row(SetLayout, 1, kChangesRows, kNoQuota, kFreeze);
+    case C::kSetLayout:         return Row(SetLayout, VersionFor(c.set_layout()), kChangesRows,
+                                           kNoQuota, kFreeze);
     case C::kKeepBooks:         return Row(KeepBooks, kBooksClusterVersion, RoomFor(c.keep_books()),
                                            kNoQuota, kNoFreeze);
     case C::kTransact:          return Row(Transact, kBooksClusterVersion, RoomFor(c.transact()),

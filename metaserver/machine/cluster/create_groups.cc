@@ -70,7 +70,7 @@ Result<v1::Outcome> CreateGroups(const v1::Command& command, MetadataTransaction
   if (pool->group_count() != 0) {
     return Fail(ErrorCode::kExists, "pool {} already has placement groups", pool_id);
   }
-  NewGroups groups(create, pool->copies(), txn);
+  NewGroups groups(create, create.copies() != 0 ? create.copies() : pool->copies(), txn);
   if (groups.count() == 0 || groups.count() > static_cast<int>(kMostGroupsOfGeneration)) {
     return Fail(ErrorCode::kInvalidArgument, "invalid number of placement groups: {}",
                 groups.count());

@@ -82,6 +82,7 @@ void KeepFromRow(const v1::ServerRecord& stored, v1::ServerRecord& server) {
   server.set_id(stored.id());
   server.set_state(stored.state());
   server.set_scrub_order(stored.scrub_order());
+  server.set_disk_class(stored.disk_class());
   if (stored.has_maintenance_until()) {
     *server.mutable_maintenance_until() = stored.maintenance_until();
   }

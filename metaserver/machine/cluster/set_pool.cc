@@ -1,3 +1,6 @@
+#include <algorithm>
+
+#include "common/disk_class.h"
 #include "metaserver/machine/cluster/operations.h"
 #include "namespace/pools.h"
 
@@ -19,6 +22,43 @@ Status RetireGroup(PgId id, MetadataTransaction& txn) {
   return OkStatus();
 }
 
+// Writes would stop if the minimum rose before the new copies are there.
+void SetCopies(const v1::SetPoolCommand& set, v1::Pool& pool) {
+  const uint32_t chosen = pool.has_next_min_active() ? pool.next_min_active() : pool.min_active();
+  uint32_t minimum = set.min_active();
+  if (minimum == 0) {
+    const bool is_default = chosen == DefaultMinActive(pool.copies());
+    minimum = is_default ? DefaultMinActive(set.copies()) : std::min(chosen, set.copies());
+  }
+  pool.set_copies(set.copies());
+  pool.clear_next_min_active();
+  minimum > pool.min_active() ? pool.set_next_min_active(minimum) : pool.set_min_active(minimum);
+}
+
+Status SetRedundancy(const v1::SetPoolCommand& set, v1::Pool& pool) {
+  const uint32_t copies = set.copies() != 0 ? set.copies() : pool.copies();
+  if (set.copies() > kMaxCopies) {
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "the number of copies must be 1 to {}, not {}", kMaxCopies, copies);
+  }
+  if (set.min_active() > copies) {
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid minimum of {} active copies out of {}", set.min_active(), copies);
+  }
+  RETURN_IF_ERROR(CheckPoolClass(set.disk_class()));
+  if (set.has_disk_class()) SetClassOf(pool, set.disk_class());
+  if (set.copies() != 0) {
+    SetCopies(set, pool);
+  } else if (set.min_active() != 0) {
+    pool.set_min_active(set.min_active());
+    pool.clear_next_min_active();
+  } else if (pool.has_next_min_active() && set.reached_copies() >= pool.copies()) {
+    pool.set_min_active(pool.next_min_active());
+    pool.clear_next_min_active();
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Result<v1::Outcome> SetPool(const v1::Command& command, MetadataTransaction& txn) {
@@ -26,12 +66,8 @@ Result<v1::Outcome> SetPool(const v1::Command& command, MetadataTransaction& txn
   const std::string key = schema::PoolKey(PoolId(set.pool()));
   ASSIGN_OR_RETURN(auto pool, LoadRow<v1::Pool>(txn, key));
   if (!pool) return Fail(ErrorCode::kNotFound, "pool {}", set.pool());
-  if (set.min_active() > pool->copies()) {
-    return Fail(ErrorCode::kInvalidArgument, "invalid minimum of {} active copies out of {}",
-                set.min_active(), pool->copies());
-  }
   const std::string before = pool->SerializeAsString();
-  if (set.min_active() != 0) pool->set_min_active(set.min_active());
+  RETURN_IF_ERROR(SetRedundancy(set, *pool));
   if (set.end_generation() == pool->generation()) EndGeneration(*pool);
   for (const uint32_t id : set.retired_groups()) RETURN_IF_ERROR(RetireGroup(PgId(id), txn));
   if (set.remove() && pool->group_count() == 0) pool->set_is_removed(true);

@@ -1,3 +1,4 @@
+#include "common/disk_class.h"
 #include "metaserver/machine/cluster/operations.h"
 
 namespace cairn {
@@ -11,10 +12,16 @@ Result<v1::Outcome> SetServer(const v1::Command& command, MetadataTransaction& t
     return Fail(ErrorCode::kInvalidArgument, "invalid server state {}",
                 static_cast<int>(set.state()));
   }
-  server->set_state(set.state());
-  server->clear_maintenance_until();
-  if (set.state() == v1::SERVER_MAINTENANCE) {
-    *server->mutable_maintenance_until() = set.maintenance_until();
+  if (!set.disk_class().empty()) {
+    RETURN_IF_ERROR(CheckDiskClass(set.disk_class()));
+    if (set.is_detected() && !server->disk_class().empty()) return v1::Outcome();
+    server->set_disk_class(set.disk_class());
+  } else {
+    server->set_state(set.state());
+    server->clear_maintenance_until();
+    if (set.state() == v1::SERVER_MAINTENANCE) {
+      *server->mutable_maintenance_until() = set.maintenance_until();
+    }
   }
   txn.Put(key, *server);
   txn.mutable_state().set_map_version(txn.state().map_version() + 1);

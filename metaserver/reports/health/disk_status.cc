@@ -87,6 +87,7 @@ void DescribeDisk(const v1::ServerRecord& record, const ServerHealth& health,
   status.set_state(record.state());
   *status.mutable_maintenance_until() = record.maintenance_until();
   status.set_rack(record.rack());
+  status.set_disk_class(record.disk_class());
   status.set_max_cluster_version(health.counters.max_cluster_version);
   status.set_chunkserver(ChunkserverOf(record).value);
   status.set_disk_uuid(record.disk_uuid());

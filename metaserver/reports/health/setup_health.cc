@@ -7,8 +7,10 @@
 #include "common/clock_skew.h"
 #include "health/item.h"
 #include "metaserver/leader/disks/cluster_shape.h"
+#include "metaserver/leader/disks/repair_state.h"
 #include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/placement/explain_wait.h"
+#include "metaserver/placement/pool_progress.h"
 #include "metaserver/runtime/chunkserver_disks.h"
 
 namespace cairn {
@@ -63,8 +65,10 @@ bool HasRoomForCopies(const ClusterShape& shape, const v1::PlacementGroup& group
   uint32_t places = 0;
   for (const auto& [id, target] : shape.targets) {
     if (target.draining || target.view.presence == ServerView::Presence::kGone) continue;
+    const bool is_member = FindMember(group, id) != nullptr;
+    if (!is_member && !IsOfClass(target, ClassOf(shape, group))) continue;
     const bool quiet = target.view.presence == ServerView::Presence::kQuiet;
-    if (quiet || FindMember(group, id) != nullptr || MayTakeGroups(target, MovePolicy())) ++places;
+    if (quiet || is_member || MayTakeGroups(target, MovePolicy())) ++places;
     if (places >= wanted) break;
   }
   return places >= wanted;
@@ -93,6 +97,20 @@ void DiagnoseDrains(const MapSnapshot& map, const ClusterShape& shape,
   }
 }
 
+void DiagnoseClasses(const MapSnapshot& map, const ClusterShape& shape,
+                     std::vector<v1::HealthItem>& items) {
+  const auto has_class = [](const auto& entry) { return entry.second.has_disk_class(); };
+  if (std::ranges::none_of(map.pools, has_class)) return;
+  for (const v1::PoolProgress& progress : MeasurePools(shape, PolicyOf(map))) {
+    const v1::Pool& pool = map.pools.at(PoolId(progress.pool()));
+    if (!pool.has_disk_class() || progress.stuck_groups() == 0) continue;
+    items.push_back(MakeHealthItem(HealthCode::kLayoutStuck, fmt::format("pool {}", pool.id()),
+                                   fmt::format("{} cannot get all copies onto {} disks: {}",
+                                               GroupsText(progress.stuck_groups()),
+                                               pool.disk_class(), progress.stuck_reason())));
+  }
+}
+
 }  // namespace
 
 void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const ClusterShape& shape,
@@ -108,6 +126,7 @@ void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const C
   DiagnoseHostNames(live, items);
   DiagnoseChunkserverClocks(live, servers, items);
   if (!map.restoring) DiagnoseDrains(map, shape, items);
+  if (!map.restoring) DiagnoseClasses(map, shape, items);
 }
 
 }  // namespace cairn

@@ -48,6 +48,7 @@ void AddLayout(const v1::InodeRecord& record, const MapSnapshot& map, v1::WhereR
   if (record.has_file()) {
     layout = record.file().layout();
     const v1::Pool* pool = map.FindPool(PoolId(layout.pool()));
+    if (pool != nullptr && pool->has_disk_class()) response.set_disk_class(pool->disk_class());
     return response.set_copies(pool == nullptr ? 0 : pool->copies());
   }
   const v1::LayoutPolicy& policy = record.layout_policy();
@@ -58,6 +59,7 @@ void AddLayout(const v1::InodeRecord& record, const MapSnapshot& map, v1::WhereR
   layout.set_generation(pool->generation());
   layout.set_chunk_size(ChunkSizeOf(policy, *pool));
   response.set_copies(pool->copies());
+  if (pool->has_disk_class()) response.set_disk_class(pool->disk_class());
 }
 
 }  // namespace

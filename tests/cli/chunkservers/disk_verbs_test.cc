@@ -47,7 +47,7 @@ TEST_F(DiskVerbsTest, LsHasARowForEachDisk) {
   EXPECT_THAT(out_.str(), StartsWith("DISK  SERVER  STATE  HOST   RACK  SIZE      FREE     USED"));
   EXPECT_THAT(out_.str(),
               HasSubstr("4     3       up     stone  -     10.0 GiB  6.0 GiB  40 %  OK    4       "
-                        "0           4        uuid4\n"));
+                        "0           4        uuid4  -\n"));
   EXPECT_EQ(Word(out_.str(), 3, 1), "5");
 }
 
@@ -72,7 +72,7 @@ TEST_F(DiskVerbsTest, LsInJsonTellsAllOfIt) {
                  "\"server_state\":\"SERVER_IN_SERVICE\",\"total_bytes\":\"10737418240\","
                  "\"used_bytes\":\"4294967296\",\"available_bytes\":\"6442450944\","
                  "\"state\":\"OK\",\"groups\":4,\"bad_blocks\":\"0\",\"damaged_chunks\":3,"
-                 "\"uuid\":\"uuid3\"},{\"server\":4,\"chunkserver\":3,"));
+                 "\"uuid\":\"uuid3\",\"class\":\"\"},{\"server\":4,\"chunkserver\":3,"));
 }
 
 TEST_F(DiskVerbsTest, AChunkserverIsOneLineWithTheSumOfItsDisks) {

@@ -50,9 +50,11 @@ copies {mount}
 fsck ~
 server ls
 server show 1
+disk set 1 --class ssd
 disk ls
 pool ls
 pool set --min-active 1
+pool set --copies 1 --class any --wait
 layout set {mount} --chunk-size 1M
 layout show {mount}
 repair ls
@@ -173,6 +175,8 @@ def prepare(made):
         os.fsync(file)
     wait_until(lambda: json.loads(made.cairn("df", "--json").stdout)["stored_bytes"] == "1048576",
                30, "df to count the file")
+    for disk in (1, 2, 3):  # What is detected depends on the machine.
+        made.cairn("disk", "set", disk, "--class", "hdd")
     status = made.status()
     return {"root": made.root, "dev": made.directory, "mount": made.mount,
             "id": status["cluster_id"], "session": status["sessions"][0]["session"]}

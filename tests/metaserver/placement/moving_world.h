@@ -56,6 +56,7 @@ class MovingWorld {
     target.available_bytes = 900;
     return target;
   }
+  v1::Pool& pool(uint32_t id) { return pools_.at(PoolId(id)); }
   PlacementTarget& server(uint32_t id) { return targets_.at(ServerId(id)); }
   void Lose(uint32_t id, Duration silence = 60s) {
     server(id).view.presence = Presence::kGone;

@@ -39,6 +39,15 @@ class SpeedComparisonTest : public ::testing::Test {
   std::array<TestedDisk, 2> peers_{{{ServerId(2), "b", {}}, {ServerId(3), "c", {}}}};
 };
 
+TEST_F(SpeedComparisonTest, AnHddIsNotSlowBesideAnSsdButAnSsdBesideHddsIs) {
+  SetReads(SpeedOf(20, 20), SpeedOf(200, 200));
+  disk_.disk_class = "ssd";
+  peers_[0].disk_class = peers_[1].disk_class = "hdd";
+  EXPECT_TRUE(Only().IsSlow());
+  std::swap(disk_.disk_class, peers_[1].disk_class);
+  EXPECT_THAT(CompareSpeeds(disk_, peers_), ::testing::IsEmpty());
+}
+
 TEST_F(SpeedComparisonTest, ALinkIsSlowBelowAQuarterAndHasRecoveredAtAThird) {
   SetLinks(5, 24);
   EXPECT_TRUE(Only().IsSlow());

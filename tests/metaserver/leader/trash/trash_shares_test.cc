@@ -42,6 +42,22 @@ TEST_F(TrashSharesTest, WhatARestoreHasReplacedGoesLastAndOnlyForWrites) {
   EXPECT_THAT(Take(1000, /*urgent_bytes=*/5), ::testing::ElementsAre(30));
 }
 
+TEST_F(TrashSharesTest, AFullClassTakesOnlyTheFilesThatLieOnIt) {
+  TrashShare share = ShareOf({1, 2, 3});
+  share.oldest[0].disk_class = "hdd";
+  share.oldest[2].disk_class = "ssd";
+  shares_.Set({{{1, share}}, {}, expiry_});
+  for (const auto& [holds_other_pools, id] : {std::pair(false, 3u), std::pair(true, 2u)}) {
+    const ClassShortage shortage{"ssd", 1000, 1000, holds_other_pools};
+    EXPECT_FALSE(shares_.IsExhaustedFor(shortage));
+    v1::TrashCommand::Purge purge;
+    shares_.Take(shortage, {}, purge);
+    ASSERT_EQ(purge.victims_size(), 1);
+    EXPECT_EQ(purge.victims(0).id(), id);
+    EXPECT_TRUE(shares_.IsExhaustedFor(shortage));
+  }
+}
+
 TEST_F(TrashSharesTest, AnOutdatedTallyChoosesNothing) {
   EXPECT_THAT(Take(1000, 1000, expiry_), ::testing::IsEmpty());
 }
