@@ -1,6 +1,9 @@
+#include <algorithm>
+
 #include "cli/connection/admin_client.h"
 #include "cli/connection/class_options.h"
 #include "cli/files/pool_progress.h"
+#include "cli/repair/scrub_start.h"
 #include "cli/usage.h"
 #include "cli/verb.h"
 
@@ -13,6 +16,7 @@ struct PoolOptions {
   uint32_t min_active = 0;
   uint32_t copies = 0;
   ClassOptions disk_class;
+  bool skips_scrub = false;
   bool wait = false;
   std::optional<uint32_t> timeout_s;
 
@@ -31,11 +35,35 @@ std::string DescribePoolChange(const PoolOptions& options) {
                                   : "its data follows in the background (see 'cairn pool ls')");
 }
 
+// Surplus copies are dropped unread, and one of them may be the only intact one.
+Status ScrubBeforeDropping(AdminClient& client, const PoolOptions& options,
+                           const Console& console) {
+  if (options.copies == 0 || !options.disk_class.less_safe || options.skips_scrub)
+    return OkStatus();
+  v1::GetStatusResponse status;
+  RETURN_IF_ERROR(
+      client.CallLeader("GetStatus", v1::GetStatusRequest(), status, Deadline::After(kChangeTime)));
+  const auto pool = std::ranges::find_if(status.pools(), [&](const v1::Pool& each) {
+    return options.pool == 0 || each.id() == options.pool;
+  });
+  if (pool == status.pools().end() || pool->copies() <= options.copies) return OkStatus();
+  if (!options.cluster.json)
+    console.err << "cairn: scrubbing all disks before copies are dropped (--no-scrub skips that)\n";
+  const Console errors{console.err, console.err, false, console.err_is_terminal};
+  const Result<ExitCode> scrubbed = ScrubAllDisks(options.cluster, errors);
+  if (scrubbed && *scrubbed == ExitCode::kOk) return OkStatus();
+  if (!scrubbed)
+    return {scrubbed.error().code(), scrubbed.error().message() + "; the pool is unchanged"};
+  return {ErrorCode::kNotEmpty,
+          "the scrub is incomplete or has found problems, so the pool is unchanged"};
+}
+
 Result<ExitCode> SetPool(const PoolOptions& options, const Console& console) {
   if (!options.moves_data() && options.min_active == 0)
     return Fail(ErrorCode::kInvalidArgument, "specify --copies, --class or --min-active");
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
   if (options.moves_data() || options.wait) RETURN_IF_ERROR(CheckClusterHasClasses(client));
+  RETURN_IF_ERROR(ScrubBeforeDropping(client, options, console));
   v1::SetPoolRequest request;
   request.set_pool(options.pool);
   request.set_min_active(options.min_active);
@@ -67,6 +95,7 @@ void AddPoolSetVerb(CLI::App& pool, Action& chosen) {
   verb.add_option("--min-active", options->min_active,
                   "Minimum number of active copies for a placement group to accept writes")
       ->check(CLI::Range(1, 16));
+  verb.add_flag("--no-scrub", options->skips_scrub, "Drop copies without verifying the others");
   CLI::Option* wait =
       verb.add_flag("--wait", options->wait, "Show progress and wait until the data has moved");
   verb.add_option("--timeout", options->timeout_s, "Seconds to wait (default: no limit)")

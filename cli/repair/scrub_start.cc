@@ -1,3 +1,5 @@
+#include "cli/repair/scrub_start.h"
+
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -192,6 +194,13 @@ Result<ExitCode> StartScrub(const ScrubStartOptions& options, const Console& con
   return ExitCode::kOk;
 }
 }  // namespace
+
+Result<ExitCode> ScrubAllDisks(const ClusterOptions& cluster, const Console& console) {
+  ScrubStartOptions options;
+  options.cluster = cluster;
+  options.wait = true;
+  return StartScrub(options, console);
+}
 
 void AddScrubStartVerb(CLI::App& scrub, Action& chosen) {
   CLI::App& verb =

@@ -19,7 +19,9 @@ struct ClassDisks {
 ClassDisks FindDisksOf(const ClusterShape& shape, const v1::Pool& pool, const MovePolicy& policy) {
   ClassDisks disks;
   for (const auto& [id, target] : shape.targets) {
-    if (!IsOfClass(target, pool.disk_class()) || !KeepsItsCopies(target, policy)) continue;
+    const bool is_only_full = target.full && target.view.answers() && !target.draining;
+    if (!IsOfClass(target, pool.disk_class())) continue;
+    if (!is_only_full && !KeepsItsCopies(target, policy)) continue;
     ++disks.in_service;
     if (IsOpenForGroups(target, policy)) disks.open.push_back(&target);
   }

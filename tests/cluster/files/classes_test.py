@@ -10,6 +10,7 @@ import subprocess
 from files.layout_test import MIB, members, where, write
 from harness import binaries, cluster, main, run, sha256, wait_until
 from replication.repair_test import server_id
+from replication.scrub_test import flip
 
 
 def answer(c, *words):
@@ -125,6 +126,15 @@ for n in range(10 ** 9):
         c.cairn("fsck")
 
 
+def corrupt_blocks_are_repaired_before_copies_are_dropped():
+    with cluster(meta=1, mounts=2) as c:
+        digests = {str(number): write(c.mount / str(number), MIB) for number in range(12)}
+        for path in c.chunk_files(1):
+            flip(path, 100)
+        c.cairn("pool", "set", "--copies", 1, "--less-safe", "--wait", timeout=300)
+        assert {name: sha256(c.mounts[1] / name) for name in digests} == digests
+
+
 def a_repair_stays_in_its_class_and_health_says_why():
     with mixed_cluster() as (c, ssds, hdds):
         fast = directory_on(c, "ssd")
@@ -178,5 +188,6 @@ if __name__ == "__main__":
     main(a_directory_and_then_its_pool_choose_their_disks,
          the_class_is_detected_once_and_an_operator_overrides_it,
          a_database_keeps_working_while_its_pool_changes_and_servers_die,
+         corrupt_blocks_are_repaired_before_copies_are_dropped,
          a_repair_stays_in_its_class_and_health_says_why,
          a_full_class_gives_up_its_own_trash_and_then_reports_enospc)

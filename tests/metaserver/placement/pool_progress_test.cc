@@ -36,6 +36,11 @@ TEST(PoolProgressTest, SaysThatAClassHasTooFewDisks) {
   world.SettleWithReports();
   EXPECT_EQ(world.Progress(1).stuck_groups(), world.groups().size());
   EXPECT_EQ(world.Progress(1).stuck_reason(), "3 copies need 3 ssd disks, 2 are in service");
+  PlacementTarget& full = world.server(2);
+  full.disk_class = "ssd";
+  full.full = full.view.slow = full.skip_grace = true;
+  full.available_bytes = 0;
+  EXPECT_EQ(world.Progress(1).stuck_reason(), "the other ssd disks are too full or in maintenance");
 }
 
 }  // namespace
