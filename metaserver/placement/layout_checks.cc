@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/units.h"
+#include "metaserver/placement/explain_wait.h"
 #include "metaserver/placement/failure_domains.h"
 
 namespace cairn {
@@ -82,6 +83,24 @@ Result<uint64_t> SumPool(const ClusterShape& shape, const v1::Pool& pool) {
   return bytes;
 }
 
+// Returns the bytes that the other pools still have to copy to these disks.
+double SumPendingCopies(const ClusterShape& shape, const v1::Pool& pool,
+                        std::string_view disk_class) {
+  double bytes = 0;
+  for (const auto& [id, group] : *shape.groups) {
+    if (group.pool() == pool.id() || !ClassAdmits(disk_class, ClassOf(shape, group))) continue;
+    const auto is_there = [&](const v1::Member& member) {
+      const PlacementTarget* disk = shape.targets.Find(ServerId(member.server()));
+      return member.state() == v1::MEMBER_ACTIVE && disk != nullptr && !disk->draining &&
+             IsOfClass(*disk, disk_class);
+    };
+    const GroupCopies copies = CountCopies(shape, group);
+    const int64_t missing = copies.wanted - std::ranges::count_if(group.members(), is_there);
+    if (missing > 0) bytes += static_cast<double>(missing) * static_cast<double>(copies.bytes);
+  }
+  return bytes;
+}
+
 // Pools without a class make way for one with a class, so within a class they count as free.
 Status CheckPoolFits(const ClusterShape& shape, const MovePolicy& policy, const v1::Pool& pool,
                      uint64_t pool_bytes, std::string_view disk_class) {
@@ -102,7 +121,8 @@ Status CheckPoolFits(const ClusterShape& shape, const MovePolicy& policy, const 
     const double kept_free = room * static_cast<double>(100 - policy.full_percent) / 100;
     rooms.push_back({disk, std::max(available + movable[disk->id] - kept_free, 0.0)});
   }
-  const double fits = FailureDomains(rooms).RoomForFiles(pool.copies());
+  const double pending = SumPendingCopies(shape, pool, disk_class) / pool.copies();
+  const double fits = std::max(FailureDomains(rooms).RoomForFiles(pool.copies()) - pending, 0.0);
   if (static_cast<double>(pool_bytes) <= fits) return OkStatus();
   return Status::Error(
       ErrorCode::kNoSpace, "pool {} holds {}, and with {} cop{} the {}{}disks have space for {}",

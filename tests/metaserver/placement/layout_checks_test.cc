@@ -56,6 +56,15 @@ TEST_F(LayoutChecksTest, TheDataMustFitBelowThePlacementLimit) {
   EXPECT_THAT(Change(4, ""), StatusIs(ErrorCode::kBusy));
 }
 
+TEST_F(LayoutChecksTest, AMoveThatIsUnderWayHasReservedItsSpace) {
+  world_.AddPool(2, 3);
+  world_.Fill(2, MixedWorld::kGroupBytes);
+  world_.SetRoom(1, world_.Progress(1).bytes() * 2);
+  EXPECT_THAT(Change(3, "ssd"), IsOk());
+  world_.pool(2).set_disk_class("ssd");
+  EXPECT_THAT(Change(3, "ssd"), StatusIs(ErrorCode::kNoSpace));
+}
+
 TEST_F(LayoutChecksTest, APoolThatNeedsADiskKeepsItsClass) {
   EXPECT_THAT(CheckDiskClassChange(world_.Shape(), ServerId(1), "hdd", false), IsOk());
   world_.pool(1).set_disk_class("ssd");
