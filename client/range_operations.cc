@@ -60,6 +60,9 @@ Status RangeOperations::CheckRoom(FileWriter& file, uint64_t begin, uint64_t end
   if (wanted < kMuchRoom) return OkStatus();
   ASSIGN_OR_RETURN(const FileSystemSpace space, names_.Space(InodeId()));
   if (wanted <= space.available_bytes) return OkStatus();
+  // The file's disk class may have more. This figure alone would mistake a quota for a full disk.
+  ASSIGN_OR_RETURN(const FileSystemSpace of_file, names_.Space(file.id()));
+  if (wanted <= of_file.available_bytes) return OkStatus();
   return Status::Error(ErrorCode::kNoSpace, "not enough space to allocate {} bytes for inode {}",
                        wanted, file.id());
 }

@@ -161,7 +161,11 @@ def a_full_class_gives_up_its_own_trash_and_then_reports_enospc():
         fast, slow = directory_on(c, "ssd"), directory_on(c, "hdd")
         capacity = free_mib(fast)
         assert capacity < 200 and 1500 < free_mib(slow) < 2000
-        write(slow / "large", 250 * MIB)
+        c.cairn("pool", "set", "--class", "ssd")
+        run("fallocate", "--length", "300M", slow / "large")
+        run("sync", slow / "large")
+        c.cairn("pool", "set", "--class", "any")
+        wait_until(lambda: int(pool(c, 3)["progress"]["bytes"]) == 300 * MIB, 30, "the pool's size")
         refuses(c, 1, "the ssd disks have space for", "pool", "set", "--pool",
                 where(c, slow)["layout"]["pool"], "--class", "ssd")
         for directory in (slow, c.mount):
