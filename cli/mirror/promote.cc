@@ -92,10 +92,14 @@ Status UndoPass(const v1::SnapshotInfo& published, TargetState state, const Prom
       continue;
     }
     if (!options.force || attempt == kAttemptsWhenFull) {
-      return Status::Error(undone.code(), "{}: free some space, and try again{}", undone.message(),
-                           options.force ? ""
-                                         : " (--force removes the before-promote-* snapshots, with "
-                                           "all that was written since the last complete pass)");
+      return Status::Error(undone.code(),
+                           "{}: free some space, and try again. Or run 'cairn snapshot restore {} "
+                           "{} --replace', which needs none, and then promote with --force{}",
+                           undone.message(), QuotedPath(target.path()), published.name(),
+                           options.force
+                               ? ""
+                               : " (--force alone removes the before-promote-* snapshots, "
+                                 "with all that was written since the last complete pass)");
     }
     report.Say("removing the before-promote-* snapshots to free their space, and trying again");
     RETURN_IF_ERROR(RemoveKeptSnapshots(published, *target.cairn()));
