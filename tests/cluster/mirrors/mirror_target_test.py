@@ -614,7 +614,9 @@ def a_copy_as_a_backup_command_compares_all_files_after_a_problem():
         words = ("mirror", "run", top, "m", "--", "sh", "-c")
         hidden_change = f"echo -n next >{top}/below/file; touch -r below/file {top}/below/file"
         limited = f"trap '' XFSZ; ulimit -f 100; {binaries()}/cairn copy . {copy}"
-        fails(7, "large", *words, f"{hidden_change}; sleep 1; {limited}")
+        # A copy that is not newer than the change would be compared for that reason.
+        next_second = f"until [ $(date +%s) -gt $(stat -c %Z {top}/below/file) ]; do :; done"
+        fails(7, "large", *words, f"{hidden_change}; {next_second}; {limited}", timeout=60)
         cairn(*words, f"{binaries()}/cairn copy . {copy} --delete")
         assert (copy / "below/file").read_text() == "next"
 
