@@ -41,8 +41,8 @@ struct SpeedComparison {
 };
 
 // Returns the measures of which all figures are there, the link first. The device of an HDD is not
-// compared with an SSD. A link's figure is the best
-// of what the two peers and the disk itself have measured, so none of them alone can blame it.
+// compared with an SSD. A link's figure is the best of what the two peers and the disk itself have
+// measured, so none of them alone can blame it.
 std::vector<SpeedComparison> CompareSpeeds(const TestedDisk& disk,
                                            const std::array<TestedDisk, 2>& peers);
 
