@@ -45,6 +45,11 @@ cairn_library(cairn_chunkreplication
           replication/write/fold_path.cc
           replication/write/fold_plan.cc
           replication/write/layered_write.cc
+          replication/core/chunk_digest.cc replication/core/chunk_manifest.cc replication/core/erasure_code.cc
+          replication/layers/coded_chunk.cc replication/layers/layer_calls.cc replication/layers/part_repair.cc
+          replication/layers/stored_layer.cc replication/read/foreign_layers.cc replication/read/foreign_read_path.cc
+          replication/read/layer_read_path.cc replication/write/layer_write_path.cc replication/write/move_path.cc
+          replication/write/moved_chunk.cc
           replication/integrity/divergence_path.cc replication/peers/block_hashes.cc
           replication/recovery/equal_crc_guard.cc replication/disk/provisional_writes.cc scrub/replica_comparer.cc
           scrub/scrub_walk.cc scrub/scrubber.cc service/chunk_service.cc

@@ -479,6 +479,14 @@ void LocalDisk::AddGroups(v1::HeartbeatRequest& vitals) {
       told.set_throttled(parts.disk.throttle().ClientsAreHere());
     }
   }
+  for (const auto& [id, progress] : replication_->repair().part_repair().ListProgress()) {
+    v1::CopyProgress& told = *vitals.add_copies();
+    told.set_group(id.value);
+    told.set_member(table_.self().value);
+    told.set_total_bytes(progress.total_bytes);
+    told.set_done_bytes(progress.done_bytes);
+    told.set_copied_bytes(progress.done_bytes);
+  }
 }
 
 ChannelOptions LocalDisk::PeerOptions() const {

@@ -34,6 +34,8 @@ cairn_library(cairn_cli
     dev/dev_signal.cc dev/dev_start.cc dev/dev_up.cc dev/free_ports.cc dev/metaservers.cc
     dev/process.cc dev/server_files.cc dev/servers.cc dev/shape.cc dev/spawn.cc
     files/df.cc files/du.cc files/layout_set.cc files/layout_show.cc files/local_file.cc
+    files/layout_apply.cc files/layout_plan.cc files/layout_status.cc files/layout_text.cc
+    files/layout_walk.cc
     files/pool_ls.cc files/pool_set.cc files/subdirectories.cc files/where.cc
     files/change_command.cc files/resolved_path.cc files/shell_scanner.cc
     files/cursor_file.cc files/feed.cc files/kept_sums.cc files/mount_caller.cc

@@ -94,6 +94,8 @@ void AddScrubInspectVerb(CLI::App& scrub, Action& chosen);
 void AddScrubResolveVerb(CLI::App& scrub, Action& chosen);
 void AddLayoutSetVerb(CLI::App& layout, Action& chosen);
 void AddLayoutShowVerb(CLI::App& layout, Action& chosen);
+void AddLayoutApplyVerb(CLI::App& layout, Action& chosen);
+void AddLayoutStatusVerbs(CLI::App& layout, Action& chosen);  // status, pause, resume
 void AddPoolLsVerb(CLI::App& pool, Action& chosen);
 void AddPoolRmVerb(CLI::App& pool, Action& chosen);
 void AddPoolSetVerb(CLI::App& pool, Action& chosen);

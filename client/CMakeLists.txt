@@ -24,7 +24,7 @@ cairn_library(cairn_client
           held_jobs.cc incomplete_files.cc interrupted_jobs.cc moved_files.cc power_loss_check.cc
           selective_sync.cc server_observer.cc sync_without_open.cc
           chunks/chunk_client_sync.cc write/file_writer_promotion.cc file_reopener.cc cache_limits.cc
-          chunks/hedged_read.cc chunks/read_balancer.cc chunks/chunk_client_write.cc
+          chunks/hedged_read.cc chunks/joined_read.cc chunks/read_balancer.cc chunks/chunk_client_write.cc
           chunks/send_pacer.cc chunks/send_queue.cc chunks/send_scheduler.cc chunks/send_window.cc
           mapped_holes.cc metadata/user_threads.cc
           chunks/own_host.cc metadata/file_calls.cc metadata/allowances.cc metadata/quota_calls.cc

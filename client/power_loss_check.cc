@@ -19,9 +19,12 @@ constexpr Duration kPowerCheckWait = std::chrono::seconds(40);        // The lea
 std::set<ServerId> FindPrimaries(const ClusterMapCache& map, const v1::Layout& layout,
                                  const UnsyncedChunks& chunks) {
   std::set<ServerId> primaries;
-  for (const auto& [first, run] : chunks.runs()) {
-    for (uint64_t index = first; index < run.end; ++index)
-      primaries.insert(map.Get(layout, static_cast<uint32_t>(index)).value_or(Route()).server);
+  for (const auto& [place, runs] : chunks.places()) {
+    const v1::Layout written = place.ApplyTo(layout);
+    for (const auto& [first, run] : runs) {
+      for (uint64_t index = first; index < run.end; ++index)
+        primaries.insert(map.Get(written, static_cast<uint32_t>(index)).value_or(Route()).server);
+    }
   }
   return primaries;
 }
@@ -52,10 +55,12 @@ void PowerLossCheck::OnListenReply(const v1::ListenResponse& response) {
 
 bool PowerLossCheck::IsDamaged(const FileWriter& writer) const {
   const UnsyncedChunks chunks = writer.Unsynced();
-  for (const auto& [first, run] : chunks.runs()) {
-    for (uint64_t index = first; index < run.end && run.oldest != kNoOwnWrite; ++index) {
-      if (run.oldest < map_.GetPowerLoss(writer.layout(), static_cast<uint32_t>(index)))
-        return true;
+  for (const auto& [place, runs] : chunks.places()) {
+    const v1::Layout layout = place.ApplyTo(writer.layout());
+    for (const auto& [first, run] : runs) {
+      for (uint64_t index = first; index < run.end && run.oldest != kNoOwnWrite; ++index) {
+        if (run.oldest < map_.GetPowerLoss(layout, static_cast<uint32_t>(index))) return true;
+      }
     }
   }
   return false;

@@ -11,6 +11,7 @@ struct Route {
   Epoch epoch;
   ServerId server;  // This is the primary, unless a read has chosen another copy.
   Address address;  // All disks of a chunkserver share its address.
+  bool is_coded = false;  // The group has one part of the chunk, and is the first that has a disk.
 };
 
 // How far a disk is from the mount. The nearer ones compare as less.
@@ -22,6 +23,7 @@ struct Copy {
   Distance distance = Distance::kFar;
   bool is_primary = false;
   bool is_slow = false;  // The leader says so.
+  bool decodes = false;  // It holds another part of a coded chunk, and has to ask further disks.
 };
 
 }  // namespace cairn::client

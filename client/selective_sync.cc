@@ -168,13 +168,16 @@ bool SelectiveSync::HasEpochChanged(const FileWriter& writer, ByteRange bytes) c
   if (bytes.begin >= bytes.end) return false;
   const UnsyncedChunks chunks = writer.Unsynced();
   const uint64_t last = (bytes.end - 1) / writer.chunk_size();
-  for (uint64_t index = bytes.begin / writer.chunk_size(); index <= last; ++index) {
-    const auto next = chunks.runs().upper_bound(index);
-    if (next == chunks.runs().begin()) continue;
-    const UnsyncedChunks::Run& run = std::prev(next)->second;
-    if (index >= run.end || run.oldest == kNoOwnWrite) continue;
-    const Result<Route> route = map_.Get(writer.layout(), static_cast<uint32_t>(index));
-    if (!route || route->epoch != run.oldest) return true;
+  for (const auto& [place, runs] : chunks.places()) {
+    const v1::Layout layout = place.ApplyTo(writer.layout());
+    for (uint64_t index = bytes.begin / writer.chunk_size(); index <= last; ++index) {
+      const auto next = runs.upper_bound(index);
+      if (next == runs.begin()) continue;
+      const UnsyncedChunks::Run& run = std::prev(next)->second;
+      if (index >= run.end || run.oldest == kNoOwnWrite) continue;
+      const Result<Route> route = map_.Get(layout, static_cast<uint32_t>(index));
+      if (!route || route->epoch != run.oldest) return true;
+    }
   }
   return false;
 }

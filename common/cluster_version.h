@@ -57,6 +57,8 @@ inline constexpr uint32_t kMirrorsClusterVersion = 4;
 // From this version on disks and pools have classes, and a pool's copies can change (decision
 // 0070).
 inline constexpr uint32_t kDiskClassesClusterVersion = 4;
+// From this version on layers move between pools, which may be erasure-coded (decision 0071).
+inline constexpr uint32_t kMovesClusterVersion = 4;
 
 // The version that a proto field stands for. Release 0.1 has no such fields, so 0 means 1.
 constexpr uint32_t ClusterVersionFrom(uint32_t field) {

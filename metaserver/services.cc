@@ -92,7 +92,8 @@ AdminServiceParts MetaserverServices::AdminParts() {
           [this] { return core_.snapshots.schedules().Troubles(); },
           [this] { return core_.trash.FindTrouble(); },
           &core_.snapshots.held_space(),
-          &core_.tasks};
+          &core_.tasks,
+          &core_.move_admin};
 }
 
 // Returns null if no other metaserver is known to lead.

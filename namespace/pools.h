@@ -33,6 +33,18 @@ inline uint32_t ChunkSizeOf(const v1::LayoutPolicy& policy, const v1::Pool& pool
   return policy.chunk_size() != 0 ? policy.chunk_size() : pool.chunk_size();
 }
 
+// Unless a layout says otherwise, a file is idle when it has not changed for so long.
+inline constexpr uint32_t kDefaultIdleSeconds = 24 * 3600;
+
+inline v1::FilePlacement MakePlacement(const v1::LayoutPolicy& policy, uint32_t generation) {
+  v1::FilePlacement placement;
+  placement.mutable_writes()->set_pool(PoolOf(policy).value);
+  placement.mutable_writes()->set_generation(generation);
+  placement.set_later_pool(policy.later_pool());
+  placement.set_after_seconds(policy.after_seconds());
+  return placement;
+}
+
 // A pool for any disk is stored and shown as in releases without classes.
 inline void SetClassOf(v1::Pool& pool, const std::string& disk_class) {
   disk_class.empty() ? pool.clear_disk_class() : pool.set_disk_class(disk_class);

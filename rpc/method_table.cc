@@ -97,6 +97,8 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::CHUNK_INSTALL_BLOCKS:      return {kChunkservers, kAnyServer};
     case v1::CHUNK_INSTALL_CHUNKS:      return {kChunkservers, kAnyServer};
     case v1::CHUNK_FETCH_MARKS:         return {kChunkservers, kAnyServer};
+    case v1::CHUNK_READ_LAYER:          return {kChunkservers, kAnyServer};
+    case v1::CHUNK_WRITE_LAYER:         return {kChunkservers, kAnyServer};
     case v1::CHUNK_ECHO:                return {kChunkservers, kAnyServer};
     case v1::CHUNK_BEGIN_CATCH_UP:      return {kChunkservers, kAnyServer};
 
@@ -143,6 +145,8 @@ MethodTraits TraitsOf(v1::Method method) {
     case v1::ADMIN_DIVERGENCE:          return {kAdmins, kLeader};
     case v1::ADMIN_CHECK_CHUNKS:        return {kAdmins, kAnyServer};
     case v1::ADMIN_SET_LAYOUT:          return {kAdmins, kAnyServer};
+    case v1::ADMIN_APPLY_LAYOUT:        return {kAdmins, kLeader};
+    case v1::ADMIN_GET_LAYOUT_STATUS:   return {kAdmins, kLeader};
     case v1::ADMIN_LIST_LOCKS:          return {kAdmins, kAnyServer};
     case v1::ADMIN_BREAK_LOCK:          return {kAdmins, kAnyServer};
     case v1::ADMIN_EVICT_SESSION:       return {kAdmins, kAnyServer};

@@ -20,6 +20,22 @@ MAX_PUBLIC_FIELDS = 12
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
             "client", "monitoring", "health"]
 COVERED_BY = {
+    **dict.fromkeys(["chunkserver/replication/layers/layer_calls.cc",
+                     "chunkserver/replication/layers/stored_layer.cc"],
+                    "tests/chunkserver/replication/layers/coded_chunk_test.cc"),
+    **dict.fromkeys(["chunkserver/replication/read/layer_read_path.cc",
+                     "chunkserver/replication/write/layer_write_path.cc"],
+                    "tests/chunkserver/replication/write/move_path_test.cc"),
+    **dict.fromkeys(
+        ["metaserver/placement/fault_tolerance.cc", "metaserver/placement/plan_rebuilds.cc"],
+        "tests/metaserver/placement/coded_sets_test.cc"),
+    "metaserver/placement/layout_pools.cc": "tests/metaserver/machine/cluster/set_layout_test.cc",
+    **dict.fromkeys(
+        ["metaserver/api/admin/layout_apply.cc", "metaserver/api/admin/move_admin.cc",
+         "metaserver/api/backup/moved_layer_search.cc", "metaserver/leader/moves/layer_mover.cc",
+         "metaserver/leader/moves/move_backlog.cc", "metaserver/leader/moves/move_route.cc",
+         "metaserver/leader/moves/move_starter.cc", "metaserver/reports/overview/layout_status.cc"],
+        "tests/cluster/storage/erasure_coding_test.py"),
     "metaserver/api/admin/pool_admin.cc": "tests/cluster/files/classes_test.py",
     "metaserver/machine/usage/readiness.cc": "tests/metaserver/machine/apply/observers_test.cc",
     **dict.fromkeys(
@@ -392,7 +408,7 @@ WALL_CLOCK_WAIT = re.compile(r"\b(\w*(?:Await|Wait|When|Notification)With(?:Time
 TIMED_WAITS = {"common/await.h", "common/await.cc", "rpc/grpc_deadline.cc"}
 SAFETY_RULES = "docs/safety_rules.md"
 OLDER_FILES = "scripts/older_files.txt"
-RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCLTF][1-9][0-9]?)(?:\b|(?=[A-Z_][A-Za-z]))")
+RULE_NUMBER = re.compile(r"(?:\b|Rule)([MCLTFE][1-9][0-9]?)(?:\b|(?=[A-Z_][A-Za-z]))")
 # These pages are a newcomer's way into the tree, so the paths that they name must exist.
 GUIDES = ["ARCHITECTURE.md", "CONTRIBUTING.md", SAFETY_RULES]
 FUNCTION_OPENS = re.compile(r"\)( const| noexcept| override| final| ABSL_\w+| -> .*)* \{( +//.*)?$")

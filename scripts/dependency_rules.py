@@ -51,8 +51,8 @@ CLIENT_SHARED_HEADERS = ["file_locks", "file_system", "open_file", "route", "win
 REPLICATION = "chunkserver/replication/"
 FOLDER_ORDER = {
     "metaserver/": ["store", "placement", "machine", "runtime", "leader", "reports", "api"],
-    REPLICATION: ["core", "map", "group", "disk", "peers", "integrity", "read", "write",
-                  "recovery"],
+    REPLICATION: ["core", "map", "group", "disk", "peers", "layers", "integrity", "read",
+                  "write", "recovery"],
 }
 
 # Headers that a folder shares with its subfolders. In the search for cycles, each counts as a

@@ -46,6 +46,9 @@ void Replication::SealIdle() {
   const Result<size_t> sealed = disk_.store().SealIdle();
   disk_.StopIfFailed(sealed);
   if (!sealed.has_value()) LOG_WARN("sealing idle chunks failed reason={}", sealed.error());
+  // Replicas and repairs bring moved chunks here too.
+  const Status saved = eras_.has_moves() ? disk_.SavePools() : OkStatus();
+  if (!saved.ok()) LOG_WARN("cannot save the pools reason={}", saved);
   workers_.disk.RunAfter(kSealEvery, [this] { SealIdle(); });
 }
 

@@ -8,6 +8,7 @@
 #include "chunkserver/replication/integrity/fsck_path.h"
 #include "chunkserver/replication/parts.h"
 #include "chunkserver/replication/read/block_map_path.h"
+#include "chunkserver/replication/read/layer_read_path.h"
 #include "chunkserver/replication/read/mark_exchange.h"
 #include "chunkserver/replication/read/read_path.h"
 #include "chunkserver/replication/recovery/recovery_handlers.h"
@@ -16,6 +17,7 @@
 #include "chunkserver/replication/write/era_sync.h"
 #include "chunkserver/replication/write/fence_sync.h"
 #include "chunkserver/replication/write/fold_path.h"
+#include "chunkserver/replication/write/layer_write_path.h"
 #include "chunkserver/replication/write/removal_path.h"
 #include "chunkserver/replication/write/replica_write_path.h"
 #include "chunkserver/replication/write/sync_path.h"
@@ -46,6 +48,8 @@ class Replication {
   SyncPath& syncs() { return syncs_; }
   RemovalPath& removals() { return removals_; }
   FoldPath& folds() { return folds_; }
+  LayerReadPath& layer_reads() { return layer_reads_; }
+  LayerWritePath& layer_writes() { return layer_writes_; }
   RecoveryHandlers& recovery() { return recovery_; }
   FsckPath& fsck() { return fsck_; }
   DivergencePath& divergence() { return divergence_; }
@@ -72,18 +76,24 @@ class Replication {
   const ReplicationParts parts_;
   PeeringLimits peering_limits_;
 
-  BlockRepair repair_{parts_};
+  LayerCalls layer_calls_{parts_};
+  PartRepair part_repair_{layer_calls_};
+  ForeignLayers foreign_{layer_calls_};
+  BlockRepair repair_{parts_, part_repair_};
   FsckPath fsck_{parts_};
   DivergencePath divergence_{parts_};
-  ReadPath reads_{parts_, repair_};
+  ReadPath reads_{parts_, repair_, foreign_};
+  LayerReadPath layer_reads_{parts_, repair_, part_repair_};
   MarkExchange marks_{parts_};
-  BlockMapPath block_maps_{parts_, repair_};
+  BlockMapPath block_maps_{parts_, repair_, foreign_};
   WriteForwarder forwarder_{parts_};
-  WritePath writes_{parts_, repair_, forwarder_};
+  WritePath writes_{parts_, repair_, forwarder_, foreign_};
   ReplicaWritePath replica_writes_{parts_, repair_};
   SyncPath syncs_{parts_, marks_};
   RemovalPath removals_{parts_, repair_};
-  FoldPath folds_{parts_, repair_, reads_, writes_, syncs_};
+  LayerWritePath layer_writes_{parts_, writes_, syncs_};
+  MovePath moves_{layer_calls_, foreign_};
+  FoldPath folds_{parts_, repair_, reads_, writes_, syncs_, moves_};
   EraSync era_sync_{parts_};
   FenceSync fence_sync_{parts_};
   RecoveryHandlers recovery_{parts_, repair_};

@@ -10,14 +10,16 @@ namespace cairn {
 struct ReplicationWorkers {
   // Waits for the running tasks, and drops the others.
   void Stop() {
-    for (ThreadPool* pool : {&peering, &background, &urgent, &installs, &disk}) pool->Stop();
+    for (ThreadPool* pool : {&peering, &background, &foreign, &urgent, &installs, &disk})
+      pool->Stop();
   }
 
   ThreadPool disk{"chunk-disk", 4};         // Listings, removals and seals.
   ThreadPool installs{"chunk-install", 2};  // Stores what other servers copy here.
   ThreadPool urgent{"chunk-urgent", 4};     // Waits for peers on behalf of a single call.
   ThreadPool peering{"chunk-peering", 4};   // All clients of a group wait for this.
-  ThreadPool background{"chunk-copy", 12};  // Backfills, and the deletion of surplus chunks.
+  ThreadPool background{"chunk-copy", 12};  // Backfills, rebuilds, moves and deletions.
+  ThreadPool foreign{"chunk-foreign", 8};   // Waits for layers in other groups, and decodes.
 };
 
 }  // namespace cairn

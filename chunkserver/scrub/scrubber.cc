@@ -166,6 +166,7 @@ Status Scrubber::Take(const ScrubStep& step) {
       break;
     case ScrubStep::Kind::kGroupDone:
       CompareMembers(step.group, [](ReplicaComparer& group) { return group.CompareDigests(); });
+      RestoreMissingParts(step.group);
       to_compare_.erase(step.group);
       break;
     case ScrubStep::Kind::kEnd:
@@ -256,6 +257,21 @@ void Scrubber::CompareMembers(PgId id,
   }
   absl::MutexLock lock(&mu_);
   progress_.set_differing_chunks(progress_.differing_chunks() + *repaired);
+}
+
+// A part that is gone without a trace shows only in the other groups of its set.
+void Scrubber::RestoreMissingParts(PgId id) {
+  const Assignment assignment = parts_.table.Current(id);
+  if (assignment.role != OwnRole::kPrimary || !assignment.row->holds_parts) return;
+  if (!assignment.row->activated) return;
+  const Result<uint64_t> restored = repair_.part_repair().RestoreMissing(*assignment.row);
+  if (!restored) {
+    LOG_WARN("cannot compare parts pg={} reason={}", id, restored.error());
+    incomplete_.insert(id);
+    return;
+  }
+  absl::MutexLock lock(&mu_);
+  progress_.set_differing_chunks(progress_.differing_chunks() + *restored);
 }
 
 void Scrubber::ArchiveRemoved() {

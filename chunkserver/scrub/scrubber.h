@@ -47,6 +47,7 @@ class Scrubber {
   Duration UntilDue() const;
   std::chrono::seconds Period() const;
   Status Take(const ScrubStep& step);
+  void RestoreMissingParts(PgId id);
   Status CheckPiece(const ScrubStep& step);
   void NoteGood(ChunkId chunk, uint32_t first, uint32_t end);
   void Mend(const BadBlock& bad);

@@ -60,6 +60,7 @@ class Doorkeeper {
     if (!access.has_top()) {
       return Status::Error(ErrorCode::kTokenRefused, "the token specifies no writable layer");
     }
+    RETURN_IF_ERROR(SeparateForeignLayers(chunk, write.permit.access));
     // The token may have brought a new top, and the mount would go on reading without it.
     if (access.bases != nullptr && chunk.generation() < access.generation) {
       return Status::Error(ErrorCode::kStaleGeneration, "the file is now at generation {}",
@@ -96,7 +97,16 @@ class Doorkeeper {
   Status AdmitReader(v1::ChunkAddress& chunk, uint32_t rights, TokenPermit& permit) const {
     ASSIGN_OR_RETURN(permit, gate_.Admit(chunk, chunk.token(), rights));
     RETURN_IF_ERROR(parts_.eras.AdmitRead(permit.access, chunk.generation()));
+    RETURN_IF_ERROR(SeparateForeignLayers(chunk, permit.access));
     AddressHighestLayer(permit.access, chunk);
+    return OkStatus();
+  }
+
+  Status SeparateForeignLayers(const v1::ChunkAddress& chunk, LayerAccess& access) const {
+    if (access.layout == nullptr) return OkStatus();
+    ASSIGN_OR_RETURN(access, SplitByGroup(access, chunk, [&](const v1::Layout& layout) {
+                       return parts_.table.LocateChunk(layout, chunk.index());
+                     }));
     return OkStatus();
   }
 
@@ -232,6 +242,12 @@ void RegisterForLayers(Dispatcher& dispatcher, Replication& replication) {
   HandleTrusted<v1::FoldChunksRequest, v1::FoldChunksResponse>(
       dispatcher, v1::CHUNK_FOLD, kCheckBody,
       [&replication](const FoldCall& call) { replication.folds().Fold(call); });
+  HandleTrusted<v1::ReadLayerRequest, v1::ReadLayerResponse>(
+      dispatcher, v1::CHUNK_READ_LAYER, kCheckBody,
+      [&replication](const ReadLayerCall& call) { replication.layer_reads().Read(call); });
+  HandleTrusted<v1::WriteLayerRequest, v1::WriteLayerResponse>(
+      dispatcher, v1::CHUNK_WRITE_LAYER, kCheckBoth,
+      [&replication](const WriteLayerCall& call) { replication.layer_writes().Write(call); });
   HandleTrusted<v1::PromptRequest, v1::PromptResponse>(
       dispatcher, v1::CHUNK_PROMPT, kNothingToCheck, [&replication](const auto& call) {
         replication.parts().table.WantRefresh();

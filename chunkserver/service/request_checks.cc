@@ -3,6 +3,7 @@
 #include <bit>
 #include <utility>
 
+#include "common/code_geometry.h"
 #include "common/ids.h"
 #include "rpc/chunk_token.h"
 
@@ -109,6 +110,22 @@ Status CheckWriteRequest(const v1::WriteChunkRequest& request, const Payload& pa
   return OkStatus();
 }
 
+Status CheckMove(const v1::MoveOrder& order) {
+  RETURN_IF_ERROR(CheckRequestedChunkSize(order.layout().chunk_size()));
+  if (order.layer() == 0 || order.sources().empty() || order.sources_size() > kMaxFolds) {
+    return Invalid("a move needs a layer and 1 to {} sources", kMaxFolds);
+  }
+  if (order.epochs_size() > 1 && order.index() >= kMaxCodedChunks) {
+    return Invalid("chunk {} lies beyond the last one that can be coded", order.index());
+  }
+  for (const v1::BaseLayer& source : order.sources()) {
+    if (source.id() == 0 || source.id() == order.layer() || source.cuts_size() > kMaxCuts + 1) {
+      return Invalid("layer {} is an invalid source of layer {}", source.id(), order.layer());
+    }
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Status CheckRequest(const v1::ChunkAddress& address) {
@@ -167,8 +184,12 @@ Status CheckRequest(const v1::FoldChunksRequest& request) {
     return Status::Error(ErrorCode::kTooLarge, "too many merges: {} (maximum {})",
                          request.folds_size(), kMaxFolds);
   }
+  if (request.has_move()) RETURN_IF_ERROR(CheckMove(request.move()));
   for (const v1::FoldChunksRequest::Fold& fold : request.folds()) {
     RETURN_IF_ERROR(CheckRequest(fold.chunk()));
+    if (fold.has_layout() && !request.only_count()) {
+      return Invalid("layer {} cannot be changed in place", fold.chunk().inode());
+    }
     if (fold.upper().id() == fold.chunk().inode()) {
       return Invalid("cannot merge layer {} into itself", fold.upper().id());
     }
@@ -178,6 +199,43 @@ Status CheckRequest(const v1::FoldChunksRequest& request) {
     }
   }
   return OkStatus();
+}
+
+Status CheckRequest(const v1::ReadLayerRequest& request) {
+  if (!v1::ReadLayerRequest::Action_IsValid(request.action())) return Invalid("unknown action");
+  if (request.action() == v1::ReadLayerRequest::LIST) return OkStatus();
+  if (request.chunk().inode() == 0) return Invalid("the chunk has no inode number");
+  if (request.chunk().chunk_size() != 0 || request.action() == v1::ReadLayerRequest::DIGEST) {
+    RETURN_IF_ERROR(CheckRequestedChunkSize(request.chunk().chunk_size()));
+  }
+  if (request.action() != v1::ReadLayerRequest::READ) return OkStatus();
+  if (request.block_count() == 0 || request.block_count() > kMaxTransferBlocks) {
+    return Invalid("invalid number of blocks: {}", request.block_count());
+  }
+  return CheckRun(kMaxChunkSize, request.first_block(), static_cast<int>(request.block_count()));
+}
+
+Status CheckRequest(const v1::WriteLayerRequest& request, const Payload& payload) {
+  RETURN_IF_ERROR(CheckRequest(request.chunk()));
+  uint64_t next = 0;
+  uint64_t stored = 0;
+  for (const v1::WriteLayerRequest::Run& run : request.runs()) {
+    if (run.first_block() < next || run.block_count() == 0 ||
+        run.block_count() > kMaxTransferBlocks) {
+      return Invalid("the run at block {} is out of order or has an invalid length",
+                     run.first_block());
+    }
+    RETURN_IF_ERROR(CheckRun(request.chunk().chunk_size(), run.first_block(),
+                             static_cast<int>(run.block_count())));
+    next = uint64_t{run.first_block()} + run.block_count();
+    stored += run.is_hole() ? 0 : run.block_count();
+  }
+  if (stored * kBlockSize == payload.size() &&
+      BytesOfBlocks(request.crcs_size()) == payload.size()) {
+    return OkStatus();
+  }
+  return Invalid("the runs have {} blocks, but there are {} checksums and {} bytes", stored,
+                 request.crcs_size(), payload.size());
 }
 
 Status CheckRequest(const v1::ListStoredRequest& request) {

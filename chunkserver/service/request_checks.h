@@ -20,6 +20,8 @@ Status CheckRequest(const v1::SyncChunksRequest& request);
 Status CheckReplicaRequest(const v1::SyncChunksRequest& request);
 Status CheckRequest(const v1::RemoveChunksRequest& request);
 Status CheckRequest(const v1::FoldChunksRequest& request);
+Status CheckRequest(const v1::ReadLayerRequest& request);
+Status CheckRequest(const v1::WriteLayerRequest& request, const Payload& payload);
 Status CheckRequest(const v1::ListStoredRequest& request);
 Status CheckRequest(const v1::SetAsideRequest& request);
 Status CheckRequest(const v1::DivergenceRequest& request);

@@ -66,7 +66,7 @@ Result<TokenGate::Checked> TokenGate::Check(std::string_view token) {
   if (!sealed.has_value()) return Fail(Refused("the request has no token"));
   const v1::TokenClaims& claims = sealed->claims();
   ASSIGN_OR_RETURN(const std::string secret, SecretOf(claims.key()));
-  ++seals_checked_;
+  const uint64_t serial = ++seals_checked_;
   if (!sealed->IsSealedWith(secret))
     return Fail(Refused("the token was not issued by this cluster"));
   Checked checked{SessionId(claims.session()),
@@ -75,6 +75,7 @@ Result<TokenGate::Checked> TokenGate::Check(std::string_view token) {
                   claims.expires(),
                   LayerAccessOf(claims),
                   fences_.UseOf(SessionId(claims.session()))};
+  checked.access.serial = serial;
   Shard& shard = ShardOf(token);
   absl::MutexLock lock(&shard.mu);
   // To check a seal again costs a microsecond: not worth a list of ages.

@@ -19,6 +19,7 @@
 #include "chunkserver/store/sparse_chunks.h"
 #include "chunkserver/store/store_parts.h"
 #include "common/crc32c.h"
+#include "common/sha256.h"
 
 namespace cairn {
 namespace {
@@ -32,7 +33,9 @@ class LocalChunkStore final : public ChunkStore {
   LocalChunkStore(const ChunkStoreOptions& options, std::unique_ptr<ChunkIndex> index)
       : parts_(options, std::move(index)),
         salvaged_(options),
-        diverged_(*options.files, options.directory) {}
+        diverged_(*options.files, options.directory),
+        files_(*options.files),
+        pools_path_(options.directory + "/pools") {}
 
   Status Prepare() { return parts_.health.Note(parts_.files.Prepare()); }
   Status Recover(bool clean_stop, Salvage& salvage) {
@@ -224,6 +227,18 @@ class LocalChunkStore final : public ChunkStore {
 
   DivergedPieces& diverged() override { return diverged_; }
 
+  Status StorePools(std::string_view pools) override {
+    RETURN_IF_ERROR(parts_.health.Check());
+    return ReplaceFile(files_, pools_path_, Sha256(pools) + std::string(pools));
+  }
+  Result<std::string> LoadPools() override {
+    if (!files_.Exists(pools_path_)) return std::string();
+    ASSIGN_OR_RETURN(const std::string contents, LoadFile(files_, pools_path_));
+    std::string pools = contents.substr(std::min(Sha256("").size(), contents.size()));
+    if (contents.starts_with(Sha256(pools))) return pools;
+    return Fail(ErrorCode::kCorruption, "{} is corrupt", pools_path_);
+  }
+
   Result<DiskSpace> Space() override {
     RETURN_IF_ERROR(parts_.health.Check());
     return Noted(parts_.files.Space());
@@ -289,6 +304,8 @@ class LocalChunkStore final : public ChunkStore {
   PresenceCache presence_;
   SalvagedFiles salvaged_;
   DivergedPieces diverged_;
+  FileSystem& files_;
+  const std::string pools_path_;
 };
 
 // Cuts that the chunk missed are shown, not made: what a reader says of the file may be false.

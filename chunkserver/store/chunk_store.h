@@ -351,6 +351,9 @@ class ChunkStore {
   virtual Result<ScrubMark> LoadScrubMark() = 0;  // a default one where none was stored
 
   virtual DivergedPieces& diverged() = 0;
+  // A small file of the owner's, which is durable on return. It is empty if none was stored.
+  virtual Status StorePools(std::string_view /*pools*/) { return OkStatus(); }
+  virtual Result<std::string> LoadPools() { return std::string(); }
 
   virtual Result<DiskSpace> Space() = 0;
   virtual ChunkStoreCounters Counters() = 0;

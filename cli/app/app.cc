@@ -173,6 +173,17 @@ Result<ExitCode> ParseAndRun(std::vector<std::string> arguments, const Console& 
   if (!result) return Fail(NameRefusedCommand(app, result.error()));
   return result;
 }
+
+void AddLayoutVerbs(CLI::App& app, Action& chosen) {
+  CLI::App& layout =
+      *app.add_subcommand("layout", "Manage the copies, erasure code and chunk size of files");
+  layout.require_subcommand(1);
+  AddLayoutSetVerb(layout, chosen);
+  AddLayoutShowVerb(layout, chosen);
+  AddLayoutApplyVerb(layout, chosen);
+  AddLayoutStatusVerbs(layout, chosen);
+}
+
 }  // namespace
 
 void AddVerbs(CLI::App& app, Action& chosen) {
@@ -216,11 +227,7 @@ void AddVerbs(CLI::App& app, Action& chosen) {
   AddBackupRestoreVerb(backup, chosen);
   AddBackupCheckVerb(backup, chosen);
   AddBackupConfirmVerb(backup, chosen);
-  CLI::App& layout =
-      *app.add_subcommand("layout", "Manage the replica count and chunk size of directories");
-  layout.require_subcommand(1);
-  AddLayoutSetVerb(layout, chosen);
-  AddLayoutShowVerb(layout, chosen);
+  AddLayoutVerbs(app, chosen);
   CLI::App& pool = *app.add_subcommand("pool", "Manage storage pools");
   pool.require_subcommand(1);
   AddPoolLsVerb(pool, chosen);

@@ -2,8 +2,11 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "cli/connection/fleet.h"
+#include "cli/files/layout_text.h"
+#include "cli/files/layout_walk.h"
 #include "cli/files/space.h"
 #include "cli/verb.h"
 
@@ -106,16 +109,36 @@ Json SpaceJson(const v1::GetStatusResponse& status) {
   return space;
 }
 
+// Returns nothing for a single pool, and if the leader does not report on pools, as in release 0.3.
+std::optional<v1::LayoutStatus> FetchPoolSpace(const ClusterOptions& options,
+                                               const v1::GetStatusResponse& status) {
+  if (status.pools_size() <= 1) return std::nullopt;
+  Result<AdminClient> client = OpenCluster(options);
+  if (!client) return std::nullopt;
+  const Result<v1::LayoutStatus> layout = FetchLayoutStatus(*client, kAskTime);
+  return layout ? std::optional(*layout) : std::nullopt;
+}
+
 Result<ExitCode> ShowSpace(const ClusterOptions& options, const Console& console) {
   ASSIGN_OR_RETURN(const Fleet fleet, FetchFleet(options));
   if (!fleet.led) {
     return Fail(ErrorCode::kUnavailable,
                 "disk usage is unavailable because the cluster has no leader: run 'cairn status'");
   }
+  const std::optional<v1::LayoutStatus> layout = FetchPoolSpace(options, fleet.status);
   if (options.json) {
-    PrintJson(SpaceJson(fleet.status), console);
-  } else {
-    PrintSpace(fleet.status, console);
+    Json space = SpaceJson(fleet.status);
+    if (layout) {
+      space["pools"] = ToJson(*layout)["pools"];
+      space["saved_bytes"] = std::to_string(layout->saved_bytes());
+    }
+    PrintJson(space, console);
+    return ExitCode::kOk;
+  }
+  PrintSpace(fleet.status, console);
+  if (layout) {
+    console.out << "\n";
+    PrintPoolSpace(*layout, console);
   }
   return ExitCode::kOk;
 }

@@ -1,15 +1,19 @@
 #include <sys/stat.h>
 
+#include <limits>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
 
 #include "cli/connection/admin_client.h"
 #include "cli/connection/class_options.h"
 #include "cli/files/each_path.h"
+#include "cli/files/layout_text.h"
 #include "cli/files/local_file.h"
 #include "cli/files/subdirectories.h"
 #include "cli/output/progress_report.h"
 #include "cli/verb.h"
+#include "common/disk_class.h"
 #include "common/ids.h"
 #include "common/units.h"
 
@@ -26,6 +30,9 @@ struct LayoutSetOptions {
   uint32_t copies = 0;
   ClassOptions disk_class;
   std::string chunk_size;
+  std::optional<std::string> code;
+  std::optional<std::string> later_class;
+  std::optional<std::string> after;
   bool inherit = false;
   bool recursive = false;
 };
@@ -49,6 +56,26 @@ Result<uint32_t> ParseChunkSize(const std::string& text) {
               kMinChunkSize >> 20, kMaxChunkSize >> 20);
 }
 
+Status AddLaterLayout(const LayoutSetOptions& options, v1::SetLayoutRequest& request) {
+  if (!options.code && !options.later_class && !options.after) return OkStatus();
+  v1::LaterLayout& later = *request.mutable_later();
+  request.set_chooses_code(options.code == "auto");
+  if (options.code && !request.chooses_code()) {
+    ASSIGN_OR_RETURN(*later.mutable_code(), ParseErasureCode(*options.code));
+  }
+  if (options.later_class) {
+    later.set_disk_class(*options.later_class == "same" ? "" : *options.later_class);
+  }
+  if (!options.after) return OkStatus();
+  ASSIGN_OR_RETURN(const std::chrono::seconds after, ParseDuration(*options.after));
+  if (after.count() > std::numeric_limits<uint32_t>::max()) {
+    return Status::Error(ErrorCode::kInvalidArgument,
+                         "invalid --after {}: must be at most 136 years", *options.after);
+  }
+  later.set_after_seconds(static_cast<uint32_t>(after.count()));
+  return OkStatus();
+}
+
 Result<v1::SetLayoutRequest> MakeRequest(const LayoutSetOptions& options) {
   v1::SetLayoutRequest request;
   request.set_inherit(options.inherit);
@@ -58,14 +85,17 @@ Result<v1::SetLayoutRequest> MakeRequest(const LayoutSetOptions& options) {
     ASSIGN_OR_RETURN(const uint32_t bytes, ParseChunkSize(options.chunk_size));
     request.set_chunk_size(bytes);
   }
-  const bool sets_something =
-      options.copies != 0 || !options.chunk_size.empty() || options.disk_class.word;
+  RETURN_IF_ERROR(AddLaterLayout(options, request));
+  const bool sets_something = options.copies != 0 || !options.chunk_size.empty() ||
+                              options.disk_class.word || request.has_later();
   if (sets_something != options.inherit) return request;
   return Fail(ErrorCode::kInvalidArgument,
-              "specify --copies, --class or --chunk-size, or --inherit alone");
+              "specify --copies, --class, --chunk-size, --code, --later-class or --after, or "
+              "--inherit alone");
 }
 
-std::string Told(const LayoutSetOptions& options) {
+// `where` is the directory after the change, if the leader has answered.
+std::string Told(const LayoutSetOptions& options, const Result<v1::WhereResponse>& where) {
   if (options.inherit) return options.path + ": new files get the cluster default";
   std::string what;
   if (options.copies != 0) what = CopiesText(options.copies);
@@ -74,7 +104,11 @@ std::string Told(const LayoutSetOptions& options) {
   if (!options.chunk_size.empty()) {
     what += fmt::format("{}chunks of {}", what.empty() ? "" : ", ", options.chunk_size);
   }
-  return fmt::format("{}: new files get {}; existing files are unchanged", options.path, what);
+  if (what.empty()) what = where ? StoredLayoutText(*where) : "the new layout";
+  if (where && where->has_later_pool()) what += ", and " + IdleFilesText(*where);
+  return fmt::format(
+      "{}: new files get {}; existing files are unchanged (see 'cairn layout apply')", options.path,
+      what);
 }
 
 std::string ToldOfSubdirectories(const SubdirectoryLayouts& below) {
@@ -95,19 +129,27 @@ Status SendLayout(AdminClient& client, v1::SetLayoutRequest request, uint64_t in
   return client.CallLeader("SetLayout", request, response, Deadline::After(kChangeTime));
 }
 
-// Describes those parts of a directory's layout that `change` is about.
-Result<std::string> FetchLayoutText(AdminClient& client, const v1::SetLayoutRequest& change,
-                                    uint64_t inode) {
+Result<v1::WhereResponse> FetchDirectoryLayout(AdminClient& client, uint64_t inode) {
   v1::WhereRequest request;
   request.set_inode(inode);
   v1::WhereResponse where;
   RETURN_IF_ERROR(client.CallLeader("Where", request, where, Deadline::After(kAskTime)));
+  return where;
+}
+
+// Describes those parts of a directory's layout that `change` is about.
+Result<std::string> FetchLayoutText(AdminClient& client, const v1::SetLayoutRequest& change,
+                                    uint64_t inode) {
+  ASSIGN_OR_RETURN(const v1::WhereResponse where, FetchDirectoryLayout(client, inode));
   std::vector<std::string> parts;
   if (change.inherit() || change.copies() != 0) parts.push_back(CopiesText(where.copies()));
   if (change.has_disk_class() || (change.inherit() && where.has_disk_class()))
     parts.push_back("class " + (where.has_disk_class() ? where.disk_class() : "any"));
   if (change.inherit() || change.chunk_size() != 0) {
     parts.push_back("chunks of " + FormatBytes(where.layout().chunk_size()));
+  }
+  if (change.has_later() || (change.inherit() && where.has_later_pool())) {
+    parts.push_back(where.has_later_pool() ? "files " + IdleFilesText(where) : "idle files stay");
   }
   return fmt::format("{}", fmt::join(parts, ", "));
 }
@@ -161,15 +203,20 @@ Result<SubdirectoryLayouts> SetSubdirectories(AdminClient& client,
 }
 
 void PrintLayoutSet(const LayoutSetOptions& options, const v1::SetLayoutRequest& request,
-                    const SubdirectoryLayouts& below, const Console& console) {
+                    const Result<v1::WhereResponse>& where, const SubdirectoryLayouts& below,
+                    const Console& console) {
   if (options.cluster.json) {
     Json answer = ToJson(request);
     answer["subdirectories"] = {{"set", std::to_string(below.set)},
                                 {"differing", std::to_string(below.differing)},
                                 {"all_seen", below.all_seen}};
+    if (where && where->has_later_pool()) {
+      answer["later_pool"] = ToJson(where->later_pool());
+      answer["after_seconds"] = where->after_seconds();
+    }
     return PrintJson(answer, console);
   }
-  console.out << WithoutControls(Told(options) + "\n" + ToldOfSubdirectories(below));
+  console.out << WithoutControls(Told(options, where) + "\n" + ToldOfSubdirectories(below));
   if (!options.recursive && !below.all_seen && below.differing == 0) {
     console.out << "subdirectories keep their own layout; -R sets them too\n";
   }
@@ -182,15 +229,19 @@ Result<ExitCode> SetLayout(LayoutSetOptions options, const Console& console) {
   UseClusterOf(directory, options.cluster);
   request.set_inode(directory.inode);
   ASSIGN_OR_RETURN(AdminClient client, OpenCluster(options.cluster));
-  if (request.has_disk_class()) RETURN_IF_ERROR(CheckClusterHasClasses(client));
+  if (request.has_disk_class() || request.has_later()) {
+    RETURN_IF_ERROR(CheckClusterHasClasses(client));
+  }
   RETURN_IF_ERROR(SendLayout(client, request, directory.inode));
+  const Result<v1::WhereResponse> where = FetchDirectoryLayout(client, directory.inode);
   if (!options.recursive) {
-    PrintLayoutSet(options, request, CompareSubdirectories(client, request, options.path), console);
+    PrintLayoutSet(options, request, where, CompareSubdirectories(client, request, options.path),
+                   console);
     return ExitCode::kOk;
   }
   ASSIGN_OR_RETURN(const SubdirectoryLayouts below,
                    SetSubdirectories(client, request, options, console));
-  PrintLayoutSet(options, request, below, console);
+  PrintLayoutSet(options, request, where, below, console);
   return below.all_seen ? ExitCode::kOk : ExitCode::kPartial;
 }
 }  // namespace
@@ -205,6 +256,14 @@ void AddLayoutSetVerb(CLI::App& layout, Action& chosen) {
       ->check(NumberOf("number of copies; give 1 or more"));
   AddClassOptions(verb, options->disk_class, /*allows_any=*/true);
   verb.add_option("--chunk-size", options->chunk_size, "Chunk size: a power of two from 1M to 64M");
+  AddTextOption(verb, "--code", options->code,
+                "Erasure code for idle files: auto, K+M (such as 4+2) or off");
+  AddTextOption(verb, "--later-class", options->later_class,
+                "Disk class for idle files: ssd, hdd or same")
+      ->check(CLI::IsMember(
+          std::vector<std::string>{std::string(kSsdClass), std::string(kHddClass), "same"}));
+  AddTextOption(verb, "--after", options->after,
+                "Time without changes after which a file is idle: 0s, 12h, 7d (default: 1d)");
   verb.add_flag("--inherit", options->inherit, "Reset to the cluster default");
   verb.add_flag("-R,--recursive", options->recursive, "Also apply to all existing subdirectories");
   verb.callback([&chosen, options] {

@@ -1,5 +1,6 @@
 #include "cli/connection/class_options.h"
 #include "cli/files/each_path.h"
+#include "cli/files/layout_text.h"
 #include "cli/files/mount_caller.h"
 #include "cli/verb.h"
 
@@ -26,6 +27,10 @@ Result<ExitCode> ShowLayout(const LayoutShowOptions& options, const Console& con
                              CopiesText(where.copies()) + OnClassText(where.disk_class()),
                              FormatBytes(where.layout().chunk_size()), where.layout().pool(),
                              where.has_policy() ? "set on this directory" : "cluster default");
+  if (where.has_later_pool()) {
+    console.out << fmt::format("files {} (pool {})\n", IdleFilesText(where),
+                               where.later_pool().id());
+  }
   return ExitCode::kOk;
 }
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "cairn/v1/admin.pb.h"
 #include "cli/output/output.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 
@@ -16,12 +17,14 @@ inline uint64_t CountGroupsOfPool(const v1::Pool& pool) {
 }
 
 inline Table PoolTable(const v1::GetStatusResponse& status) {
-  Table table({"POOL", "COPIES", "MIN ACTIVE", "CHUNK SIZE", "GROUPS", "CLASS"});
+  Table table({"POOL", "COPIES", "MIN ACTIVE", "CHUNK SIZE", "GROUPS", "CLASS", "CODE"});
   for (const auto& pool : status.pools()) {
-    table.Add({std::to_string(pool.id()), std::to_string(pool.copies()),
+    const bool is_coded = GeometryOf(pool.code()).is_coded();
+    table.Add({std::to_string(pool.id()), is_coded ? "-" : std::to_string(pool.copies()),
                std::to_string(pool.min_active()), FormatBytes(pool.chunk_size()),
                std::to_string(CountGroupsOfPool(pool)),
-               pool.has_disk_class() ? pool.disk_class() : "any"});
+               pool.has_disk_class() ? pool.disk_class() : "any",
+               is_coded ? CodeName(pool.code()) : "-"});
   }
   return table;
 }

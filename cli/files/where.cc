@@ -2,9 +2,9 @@
 
 #include <map>
 
-#include "cli/connection/class_options.h"
 #include "cli/files/each_path.h"
 #include "cli/files/frozen_trees.h"
+#include "cli/files/layout_text.h"
 #include "cli/files/mount_caller.h"
 #include "cli/verb.h"
 
@@ -27,7 +27,25 @@ std::string LayoutText(const v1::WhereResponse& where) {
   const bool is_small = S_ISREG(where.attributes().mode()) && where.attributes().size() != 0;
   if (is_small && where.chunks().empty()) return "stored inline on the metaservers";
   return fmt::format("chunks of {}, {}", FormatBytes(where.layout().chunk_size()),
-                     CopiesText(where.copies()) + OnClassText(where.disk_class()));
+                     StoredLayoutText(where));
+}
+
+void PrintLayerPlaces(const v1::WhereResponse& where, const Console& console) {
+  for (const v1::LayerPlace& place : where.places()) {
+    console.out << fmt::format("layer {}: pool {} ({})", place.layer(), place.pool().id(),
+                               PoolLayoutText(place.pool()));
+    if (place.wanted_pool() != 0) console.out << ", moving to pool " << place.wanted_pool();
+    console.out << "\n";
+  }
+  if (!where.has_later_pool()) return;
+  console.out << fmt::format("files with this layout {} (pool {})\n", IdleFilesText(where),
+                             where.later_pool().id());
+}
+
+// A coded chunk has one group for each part.
+std::string ChunkGroupsText(const v1::ChunkPlace& chunk) {
+  if (chunk.part_groups().empty()) return std::to_string(chunk.group());
+  return fmt::format("{}", fmt::join(chunk.part_groups(), ","));
 }
 
 void PrintWhere(const WhereOptions& options, const v1::WhereResponse& where,
@@ -44,6 +62,7 @@ void PrintWhere(const WhereOptions& options, const v1::WhereResponse& where,
     console.out << fmt::format("chunk layers, highest first: {}\n",
                                fmt::join(where.layers(), ", "));
   }
+  PrintLayerPlaces(where, console);
   Table table({"CHUNK", "GROUP", "EPOCH", "WRITTEN", "SERVERS"});
   for (const auto& chunk : where.chunks()) {
     std::string servers;
@@ -51,8 +70,8 @@ void PrintWhere(const WhereOptions& options, const v1::WhereResponse& where,
       servers += fmt::format("{}{} ({}, {})", servers.empty() ? "" : "  ", member.server(),
                              addresses[member.server()], MemberStateName(member.state()));
     }
-    table.Add({std::to_string(chunk.index()), std::to_string(chunk.group()),
-               std::to_string(chunk.epoch()), chunk.written() ? "yes" : "hole", servers});
+    table.Add({std::to_string(chunk.index()), ChunkGroupsText(chunk), std::to_string(chunk.epoch()),
+               chunk.written() ? "yes" : "hole", servers});
   }
   if (!table.empty()) table.Print(console);
 }

@@ -6,6 +6,7 @@
 #include "client/chunks/token_renewal.h"
 #include "common/backoff.h"
 #include "common/call_trace.h"
+#include "common/code_geometry.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
 #include "common/retry.h"
@@ -51,6 +52,14 @@ v1::ReadChunkRequest MakeReadRequest(v1::ChunkAddress chunk, uint64_t offset, si
   return request;
 }
 
+std::optional<UnverifiedBlocks> BlocksOfReply(const Result<RawReply>& reply, size_t length) {
+  if (!reply.has_value() || reply->payload.size() != length) return std::nullopt;
+  const auto response = reply->Parse<v1::ReadChunkResponse>();
+  if (!response.has_value() || response->absent()) return std::nullopt;
+  if (static_cast<size_t>(response->crcs_size()) != length / kBlockSize) return std::nullopt;
+  return UnverifiedBlocks{reply->payload, {response->crcs().begin(), response->crcs().end()}};
+}
+
 std::vector<bool> BitsOf(const v1::MapChunkResponse& map, uint32_t chunk_size) {
   // A chunk that was written and is missing is no hole. The read mends it, or fails (rule C10).
   if (map.absent()) return std::vector<bool>(chunk_size / kBlockSize, true);
@@ -91,8 +100,8 @@ ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataCl
   next_sequence_ = static_cast<uint64_t>(now.seconds) * 1'000'000'000 + now.nanoseconds;
 }
 
-Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t index, TokenUse use,
-                                                    Deadline deadline) {
+Result<ChunkClient::Access> ChunkClient::GetAccess(ChunkFile& file, uint32_t index, TokenUse use,
+                                                   Deadline deadline) {
   if (Status alive = metadata_->session().CheckAlive(file.session(), file.id()); !alive.ok()) {
     local_->EndSession(file.session());
     return Fail(std::move(alive));
@@ -109,15 +118,34 @@ Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t in
   if (IsInSnapshot(file.id()) && file.tokens().IsGone()) {
     return Fail(ErrorCode::kStaleHandle, "the snapshot of inode {} was removed", file.id());
   }
-  Target target;
-  target.address = file.AddressOf(index);
-  target.address.set_inode(file.id().value);
-  target.address.set_session(file.session().value);
-  target.address.set_token(file.tokens().For(use));
-  ASSIGN_OR_RETURN(target.route, map_->Locate(file.layout(), index, deadline));
-  target.address.set_group(target.route.group.value);
-  target.address.set_epoch(target.route.epoch.value);
-  return target;
+  // The layout is taken first. A newer one then comes with its generation, which an older token
+  // does not serve (rule E1).
+  Access access{{}, file.layout(), nullptr};
+  access.address = file.AddressOf(index);
+  access.address.set_inode(file.id().value);
+  access.address.set_session(file.session().value);
+  FileTokens::PlacedToken token = file.tokens().GetPlaced(use);
+  access.address.set_token(std::move(token.token));
+  access.places = std::move(token.places);
+  if (access.places != nullptr) access.layout = access.places->layout;
+  return access;
+}
+
+Result<ChunkClient::Target> ChunkClient::RouteTo(v1::ChunkAddress address, v1::Layout layout,
+                                                 Deadline deadline) {
+  ASSIGN_OR_RETURN(Route route, map_->Locate(layout, address.index(), deadline));
+  address.set_group(route.group.value);
+  address.set_epoch(route.epoch.value);
+  return Target{std::move(route), std::move(address), std::move(layout)};
+}
+
+Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t index, TokenUse use,
+                                                    Deadline deadline) {
+  ASSIGN_OR_RETURN(Access access, GetAccess(file, index, use, deadline));
+  if (access.places != nullptr && use != TokenUse::kWrite) {
+    access.layout = access.places->ForRead(index);
+  }
+  return RouteTo(std::move(access.address), std::move(access.layout), deadline);
 }
 
 Status ChunkClient::RefetchFile(ChunkFile& file, Deadline deadline) {
@@ -143,7 +171,8 @@ bool ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
     metadata_->session().CheckSoon();
   } else if (code == ErrorCode::kFenced) {
     metadata_->session().Lost(file.session());  // The next try fails with kIoError (rule L1).
-  } else if (const Status map = map_->Refresh(failure.failed, file.layout(), deadline); !map.ok()) {
+  } else if (const Status map = map_->Refresh(failure.failed, file.LayoutForRead(0), deadline);
+             !map.ok()) {
     LOG_DEBUG("could not fetch the cluster map cause=\"{}\"", map);
   }
   return true;
@@ -162,7 +191,7 @@ std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::ve
     request.set_quiet_ms(static_cast<uint64_t>(std::max<int64_t>(quiet, 0)));
   }
   if (map_->ClaimRefresh()) {
-    pool_->Submit([this, layout = file.layout()] {
+    pool_->Submit([this, layout = file.LayoutForRead(0)] {
       (void)map_->Refresh(clock_.Now(), layout, Deadline::After(kLongestRefresh));
     });
   }
@@ -172,16 +201,57 @@ std::shared_ptr<HedgedRead> ChunkClient::MakeRead(ChunkFile& file, const std::ve
                                       kLongestRead, deadline);
 }
 
+Result<absl::InlinedVector<ChunkClient::PlannedRead, 1>> ChunkClient::PlanReads(
+    Target target, uint64_t offset, size_t length, bool must_exist) const {
+  absl::InlinedVector<PlannedRead, 1> reads;
+  if (!target.route.is_coded) {
+    PlannedRead& read = reads.emplace_back();
+    read.request = MakeReadRequest(std::move(target.address), offset, length, must_exist);
+    read.copies = RankCopies(target.route, RangeOf(read.request));
+    return reads;
+  }
+  for (const uint64_t end = offset + length; offset < end;) {
+    const size_t size = std::min(kCellBytes - (offset % kCellBytes), end - offset);
+    PlannedRead& read = reads.emplace_back();
+    read.request = MakeReadRequest(target.address, offset, size, must_exist);
+    read.copies = map_->GetCopiesOfCell(target.layout, target.address.index(),
+                                        read.request.offset() / kBlockSize);
+    if (read.copies.empty())
+      return Fail(ErrorCode::kUnavailable, "no part of the chunk has a disk");
+    read.request.mutable_chunk()->set_group(read.copies.front().route.group.value);
+    read.request.mutable_chunk()->set_epoch(read.copies.front().route.epoch.value);
+    balancer_->Rank(read.copies, RangeOf(read.request));
+    offset += size;
+  }
+  return reads;
+}
+
+Result<Payload> ChunkClient::ReadCells(ChunkFile& file, std::span<PlannedRead> reads,
+                                       Deadline deadline) {
+  std::vector<std::shared_ptr<HedgedRead>> started;
+  for (const PlannedRead& read : reads) {
+    started.push_back(MakeRead(file, read.copies, read.request, deadline));
+    started.back()->Start(nullptr);
+  }
+  std::vector<Payload> cells;
+  for (size_t i = 0; i < reads.size(); ++i) {
+    ASSIGN_OR_RETURN(const RawReply reply, started[i]->Await(deadline));
+    ASSIGN_OR_RETURN(cells.emplace_back(),
+                     VerifyRead(RangeOf(reads[i].request), reads[i].request.must_exist(), reply));
+  }
+  return Concatenate(cells);
+}
+
 Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t length,
                                       bool must_exist, Deadline deadline) {
   const uint32_t chunk_size = file.chunk_size();
   const auto index = static_cast<uint32_t>(offset / chunk_size);
   ASSIGN_OR_RETURN(Target target, FindTarget(file, index, TokenUse::kRead, deadline));
   must_exist = must_exist && file.HasChunk(index);  // The file may have been truncated meanwhile.
-  v1::ReadChunkRequest request =
-      MakeReadRequest(std::move(target.address), offset, length, must_exist);
+  ASSIGN_OR_RETURN(auto reads, PlanReads(std::move(target), offset, length, must_exist));
+  if (reads.size() > 1) return ReadCells(file, {reads.data(), reads.size()}, deadline);
+  auto& [request, copies] = reads.front();
   const ReadRange range = RangeOf(request);
-  const std::vector<Copy> copies = RankCopies(target.route, range);
   if (file.tokens().MayReadLocally(request.chunk().generation())) {
     std::optional<Payload> here =
         local_->Read(copies.front().route, request.chunk(), range.offset, range.length);
@@ -190,7 +260,7 @@ Result<Payload> ChunkClient::ReadOnce(ChunkFile& file, uint64_t offset, size_t l
   ASSIGN_OR_RETURN(const RawReply reply,
                    MakeRead(file, copies, std::move(request), deadline)->Run());
   Result<Payload> bytes = VerifyRead(range, must_exist, reply);
-  if (!bytes.has_value()) balancer_->PreferPrimary(target.route.group);
+  if (!bytes.has_value()) balancer_->PreferPrimary(copies.front().route.group);
   return bytes;
 }
 
@@ -222,30 +292,35 @@ Result<Payload> ChunkClient::Read(ChunkFile& file, uint64_t offset, size_t lengt
   }
 }
 
-std::weak_ptr<HedgedRead> ChunkClient::Prefetch(ChunkFile& file, uint64_t offset, size_t length,
-                                                Deadline deadline, PrefetchDone done) {
+std::vector<std::weak_ptr<HedgedRead>> ChunkClient::Prefetch(ChunkFile& file, uint64_t offset,
+                                                             size_t length, Deadline deadline,
+                                                             PrefetchDone done) {
   const auto index = static_cast<uint32_t>(offset / file.chunk_size());
-  Result<Target> target = FindTarget(file, index, TokenUse::kRead, deadline);
-  if (!target.has_value()) {
+  auto reads = FindTarget(file, index, TokenUse::kRead, deadline).and_then([&](Target target) {
+    return PlanReads(std::move(target), offset, length, /*must_exist=*/true);
+  });
+  if (!reads.has_value()) {
     done(std::nullopt);
     return {};
   }
-  v1::ReadChunkRequest request =
-      MakeReadRequest(std::move(target->address), offset, length, /*must_exist=*/true);
-  const std::vector<Copy> copies = RankCopies(target->route, RangeOf(request));
-  const std::shared_ptr<HedgedRead> read = MakeRead(file, copies, std::move(request), deadline);
-  read->Start([length, done = std::move(done)](const Result<RawReply>& reply) {
-    if (!reply.has_value() || reply->payload.size() != length) return done(std::nullopt);
-    const auto response = reply->Parse<v1::ReadChunkResponse>();
-    if (!response.has_value() || response->absent()) return done(std::nullopt);
-    done(UnverifiedBlocks{reply->payload, {response->crcs().begin(), response->crcs().end()}});
-  });
-  return read;
+  const auto joined = std::make_shared<JoinedRead>(reads->size(), std::move(done));
+  std::vector<std::weak_ptr<HedgedRead>> started;
+  for (auto& [request, copies] : *reads) {
+    const auto on_reply = [joined, piece = started.size(),
+                           size = request.length()](const Result<RawReply>& reply) {
+      joined->Add(piece, BlocksOfReply(reply, size));
+    };
+    const std::shared_ptr<HedgedRead> read = MakeRead(file, copies, std::move(request), deadline);
+    started.push_back(read);
+    read->Start(on_reply);
+  }
+  return started;
 }
 
 bool ChunkClient::ReadsLocally(const ChunkFile& file, uint32_t index) const {
-  const Result<Route> route = map_->Get(file.layout(), index);
-  if (!route.has_value() || !file.tokens().MayReadLocally()) return false;
+  if (!file.tokens().MayReadLocally()) return false;
+  const Result<Route> route = map_->Get(file.LayoutForRead(index), index);
+  if (!route.has_value()) return false;
   const ChunkId chunk{file.id(), index};
   return local_->WillRead(RankCopies(*route, {chunk}).front().route, chunk);
 }
@@ -262,11 +337,16 @@ Result<v1::MapChunkResponse> ChunkClient::FetchMap(ChunkFile& file, uint32_t ind
                                                    v1::MapChunkRequest& request,
                                                    Deadline deadline) {
   Backoff backoff;
-  for (;;) {
+  for (size_t tries = 0;; ++tries) {
     const BootTime began = SystemClock().Now();
     Status status;
     if (Result<Target> target = FindTarget(file, index, TokenUse::kSync, deadline);
         target.has_value()) {
+      if (target->route.is_coded) {  // The disk of any part can answer.
+        std::vector<Copy> disks = map_->GetCopiesOfCell(target->layout, index, 0);
+        balancer_->Rank(disks, {{file.id(), index}});
+        if (!disks.empty()) target->route = disks[tries % disks.size()].route;
+      }
       *request.mutable_chunk() = std::move(target->address);
       auto map = ChannelTo(target->route)
                      ->Call<v1::MapChunkResponse>(v1::CHUNK_MAP, request,

@@ -12,6 +12,7 @@
 #include "client/chunks/chunk_file.h"
 #include "client/chunks/cluster_map.h"
 #include "client/chunks/hedged_read.h"
+#include "client/chunks/joined_read.h"
 #include "client/chunks/kept_writes.h"
 #include "client/chunks/read_balancer.h"
 #include "client/chunks/send_scheduler.h"
@@ -59,17 +60,13 @@ struct ChunkWrite {
 struct WriteAck {
   uint64_t generation = 0;  // The file had this generation, and the group had this epoch.
   Epoch epoch{};
+  WritePlace place{};
   uint32_t present_blocks = 0;  // The chunk held so many blocks afterwards.
   bool synced = false;          // The write is on disk on every active member.
   // Nothing was written: the file was cut, and the bytes now lie past its size (rule L5).
   bool needs_reservation = false;
   ChunkVersion version{};  // It dates `present_blocks`. A server of release 0.2 does not tell it.
   std::optional<WallTime> append_time{};  // Set if the servers have recorded the append.
-};
-
-struct UnverifiedBlocks {
-  Payload bytes;
-  std::vector<uint32_t> crcs;
 };
 
 struct SyncOutcome {
@@ -101,9 +98,9 @@ class ChunkClient {
   Result<Payload> Read(ChunkFile& file, uint64_t offset, size_t length, bool must_exist,
                        Deadline deadline);
   // Tries such a read once, without waiting for the reply. Whoever comes to need the bytes awaits
-  // the returned read, which then asks another copy if it is late.
-  std::weak_ptr<HedgedRead> Prefetch(ChunkFile& file, uint64_t offset, size_t length,
-                                     Deadline deadline, PrefetchDone done);
+  // the returned reads, which then ask another copy if they are late.
+  std::vector<std::weak_ptr<HedgedRead>> Prefetch(ChunkFile& file, uint64_t offset, size_t length,
+                                                  Deadline deadline, PrefetchDone done);
   // Returns whether reads of the chunk will probably come from its file on this host.
   bool ReadsLocally(const ChunkFile& file, uint32_t index) const;
   // Returns which blocks of the chunk hold bytes. Those behind the last entry do not.
@@ -148,6 +145,21 @@ class ChunkClient {
   struct Target {
     Route route;
     v1::ChunkAddress address;
+    v1::Layout layout;  // Of the layer that the route leads to.
+  };
+  // A chunk with its token, but without a route.
+  struct Access {
+    v1::ChunkAddress address;
+    v1::Layout layout;  // Of the top layer.
+    std::shared_ptr<const FileTokens::Places> places;
+  };
+  struct SyncTarget {
+    Target target;
+    Epoch oldest;
+  };
+  struct PlannedRead {
+    v1::ReadChunkRequest request;
+    std::vector<Copy> copies;  // The best comes first.
   };
   struct FailedTry {
     Status status;
@@ -159,7 +171,18 @@ class ChunkClient {
   static constexpr Duration kLongestSync = std::chrono::seconds(15);
   static constexpr Duration kLongestRefresh = std::chrono::seconds(2);
 
+  Result<Access> GetAccess(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
+  Result<Target> RouteTo(v1::ChunkAddress address, v1::Layout layout, Deadline deadline);
+  // A write goes to the top layer. Anything else goes to the highest layer that may have the chunk.
   Result<Target> FindTarget(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
+  // Returns the group that has taken the own writes, and all others that may have unsynced ones.
+  Result<absl::InlinedVector<SyncTarget, 1>> FindSyncTargets(ChunkFile& file, uint32_t index,
+                                                             WritePlace place, Epoch oldest,
+                                                             Deadline deadline);
+  // Returns one read, or one for each cell of a coded chunk.
+  Result<absl::InlinedVector<PlannedRead, 1>> PlanReads(Target target, uint64_t offset,
+                                                        size_t length, bool must_exist) const;
+  Result<Payload> ReadCells(ChunkFile& file, std::span<PlannedRead> reads, Deadline deadline);
   std::shared_ptr<Channel> ChannelTo(const Route& route, Traffic traffic = Traffic::kSmall) const {
     return channels_->Get(route.address, route.server, traffic);
   }

@@ -10,6 +10,7 @@
 #include "common/backoff.h"
 #include "common/retry.h"
 #include "rpc/attempt_deadline.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn::client {
 
@@ -46,8 +47,8 @@ struct SyncBatch {
   v1::SyncChunksRequest request;
   UnsyncedChunks chunks;
 
-  void Add(v1::ChunkAddress address, Epoch oldest) {
-    chunks.Add(address.index(), oldest);
+  void Add(v1::ChunkAddress address, Epoch oldest, WritePlace place) {
+    chunks.Add(address.index(), oldest, oldest == kNoOwnWrite ? WritePlace() : place);
     // A chunk with no unsynced write by this mount reports the current epoch.
     request.add_oldest_write_epochs(std::min(oldest.value, address.epoch()));
     if (request.chunks_size() > 0) address.clear_token();  // Only the first chunk's token is used.
@@ -90,24 +91,55 @@ std::vector<FileSync*> TakeFilesToSync(std::deque<FileSync*>& waiting) {
 
 }  // namespace
 
+// A layer may have been frozen with writes of any mount that are not on disk yet. A coded one has
+// been synced by its move.
+Result<absl::InlinedVector<ChunkClient::SyncTarget, 1>> ChunkClient::FindSyncTargets(
+    ChunkFile& file, uint32_t index, WritePlace place, Epoch oldest, Deadline deadline) {
+  ASSIGN_OR_RETURN(Access access, GetAccess(file, index, TokenUse::kSync, deadline));
+  const WritePlace top = WritePlace::Of(access.layout);
+  absl::InlinedVector<std::pair<WritePlace, Epoch>, 2> places;
+  const auto add = [&](WritePlace each, Epoch epoch) {
+    const auto is_same = [&](const auto& known) { return known.first == each; };
+    if (std::ranges::none_of(places, is_same)) places.emplace_back(each, epoch);
+  };
+  if (oldest != kNoOwnWrite) add(place == WritePlace() ? top : place, oldest);
+  if (access.places == nullptr || access.places->has_top) add(top, kNoOwnWrite);
+  if (access.places != nullptr) {
+    for (const v1::BaseLayer& base : access.places->bases) {
+      const v1::Layout layout = LayoutIn(base.place(), access.layout);
+      if (!CountsForChunk(base, index)) continue;
+      RETURN_IF_ERROR(map_->Learn(layout, deadline));
+      if (!map_->IsCoded(layout)) add(WritePlace::Of(layout), kNoOwnWrite);
+    }
+  }
+  absl::InlinedVector<SyncTarget, 1> targets;
+  for (const auto& [each, epoch] : places) {
+    ASSIGN_OR_RETURN(Target target, RouteTo(access.address, each.ApplyTo(access.layout), deadline));
+    targets.push_back({std::move(target), epoch});
+  }
+  return targets;
+}
+
 // Syncs the first of the remaining chunks. Chunks that are still unsynced stay in `outcome`.
 Status ChunkClient::SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline deadline) {
   std::vector<SyncBatch> batches;
   absl::flat_hash_map<const Channel*, size_t> batch_of;
   UnsyncedChunks later;
   size_t taken = 0;
-  for (const auto& [first, run] : outcome.left.runs()) {
-    for (uint64_t index = first; index < run.end; ++index) {
-      if (taken++ >= kMostChunksInSync) {
-        later.AddRange(index, run.end, run.oldest);
-        break;
+  for (const auto& [place, runs] : outcome.left.places()) {
+    for (const auto& [first, run] : runs) {
+      uint64_t index = first;
+      for (; index < run.end && taken < kMostChunksInSync; ++index, ++taken) {
+        ASSIGN_OR_RETURN(auto targets, FindSyncTargets(file, static_cast<uint32_t>(index), place,
+                                                       run.oldest, deadline));
+        for (auto& [target, oldest] : targets) {
+          const std::shared_ptr<Channel> channel = ChannelTo(target.route);
+          auto [it, added] = batch_of.try_emplace(channel.get(), batches.size());
+          if (added) batches.push_back({channel, {}, {}});
+          batches[it->second].Add(std::move(target.address), oldest, place);
+        }
       }
-      ASSIGN_OR_RETURN(Target target,
-                       FindTarget(file, static_cast<uint32_t>(index), TokenUse::kSync, deadline));
-      const std::shared_ptr<Channel> channel = ChannelTo(target.route);
-      auto [it, added] = batch_of.try_emplace(channel.get(), batches.size());
-      if (added) batches.push_back({channel, {}, {}});
-      batches[it->second].Add(std::move(target.address), run.oldest);
+      later.AddRange(index, run.end, run.oldest, place);
     }
   }
   auto replies = std::make_shared<SyncReplies>();
@@ -162,14 +194,20 @@ SyncOutcome ChunkClient::Sync(ChunkFile& file, UnsyncedChunks chunks, Duration t
 std::vector<FileSync*> ChunkClient::SyncTogether(const std::vector<FileSync*>& files,
                                                  Deadline deadline) {
   std::map<ServerId, std::shared_ptr<SharedSync>> by_primary;
+  const auto add_target = [&](FileSync* sync, SyncTarget each) {
+    std::shared_ptr<SharedSync>& shared = by_primary[each.target.route.server];
+    if (shared == nullptr) shared = std::make_shared<SharedSync>();
+    shared->channel = ChannelTo(each.target.route);
+    shared->Add(sync, std::move(each.target.address), each.oldest);
+  };
   const auto add = [&](FileSync* sync) -> Status {
-    for (const auto& [first, run] : sync->outcome.left.runs()) {
-      for (auto index = static_cast<uint32_t>(first); index < run.end; ++index) {
-        ASSIGN_OR_RETURN(Target target, FindTarget(*sync->file, index, TokenUse::kSync, deadline));
-        std::shared_ptr<SharedSync>& shared = by_primary[target.route.server];
-        if (shared == nullptr) shared = std::make_shared<SharedSync>();
-        shared->channel = ChannelTo(target.route);
-        shared->Add(sync, std::move(target.address), run.oldest);
+    for (const auto& [place, runs] : sync->outcome.left.places()) {
+      for (const auto& [first, run] : runs) {
+        for (uint64_t index = first; index < run.end; ++index) {
+          ASSIGN_OR_RETURN(auto targets, FindSyncTargets(*sync->file, static_cast<uint32_t>(index),
+                                                         place, run.oldest, deadline));
+          for (SyncTarget& each : targets) add_target(sync, std::move(each));
+        }
       }
     }
     return OkStatus();

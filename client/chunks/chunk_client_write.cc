@@ -113,6 +113,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
 
   void Transmit(Target target) {
     *request_.mutable_chunk() = std::move(target.address);
+    place_ = WritePlace::Of(target.layout);
     request_.set_offset(static_cast<uint32_t>(write_.offset % file_->chunk_size()));
     const bool exists = file_->HasChunk(request_.chunk().index()) ||
                         write_.chunk_made_in == request_.chunk().generation();
@@ -188,7 +189,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     if (kept_in_) SetSending(false);
     if (kept_in_) return kept.Park(*kept_in_, shared_from_this(), status);
     const auto index = static_cast<uint32_t>(write_.offset / file_->chunk_size());
-    const PgId group = client_->map_->GetGroup(file_->layout(), index);
+    const PgId group = client_->map_->GetGroup(file_->LayoutForWrites(), index);
     const bool known = kept.IsAway(group);
     if (known || SystemClock().Now() - *first_failed_try_ >= kAwayAfter) {
       if (IsAbandoned()) return Cancel();
@@ -231,7 +232,11 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
     if (file_->HasChunk(chunk.index())) return Finish(response);  // Another write has done it.
     // The write has succeeded, so the time that it took does not count against the sync.
     const Deadline deadline = Deadline::WithoutProgress(kLongestSync);
-    Result<Target> target = client_->FindTarget(*file_, chunk.index(), TokenUse::kSync, deadline);
+    Result<Target> target = client_->GetAccess(*file_, chunk.index(), TokenUse::kSync, deadline)
+                                .and_then([&](Access access) {
+                                  return client_->RouteTo(std::move(access.address),
+                                                          place_.ApplyTo(access.layout), deadline);
+                                });
     if (!target.has_value()) return OnFailure(target.error());
     v1::SyncChunksRequest sync;
     *sync.add_chunks() = std::move(target->address);
@@ -250,6 +255,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
                                                           request_.append().SerializeAsString();
     End(OkStatus(), {.generation = chunk.generation(),
                      .epoch = Epoch(chunk.epoch()),
+                     .place = place_,
                      .present_blocks = response.present_blocks(),
                      .synced = response.synced(),
                      .version = {Epoch(response.version_epoch()), response.version_counter()},
@@ -341,6 +347,7 @@ class ChunkClient::PendingWrite final : public KeptWrites::Write,
   std::optional<PgId> kept_in_;
   std::optional<ErrorCode> refreshed_after_;  // The leader has answered since this failure.
   v1::WriteChunkRequest request_;
+  WritePlace place_;
   FrameLoad load_;
   bool is_sending_ = false;
   bool has_awaited_release_ = false;
@@ -375,7 +382,7 @@ uint64_t ChunkClient::DirtyLimit() const {
 }
 
 bool ChunkClient::IsAway(const ChunkFile& file, uint32_t index) const {
-  return kept_.IsAway(map_->GetGroup(file.layout(), index));
+  return kept_.IsAway(map_->GetGroup(file.LayoutForWrites(), index));
 }
 
 }  // namespace cairn::client

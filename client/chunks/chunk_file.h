@@ -34,6 +34,15 @@ class ChunkFile {
   void set_abandoned(bool abandoned) { abandoned_ = abandoned; }
 
   virtual v1::Layout layout() const = 0;
+  // A token knows better where the layers of a file that has moved lie.
+  v1::Layout LayoutForWrites() const {
+    const auto places = tokens_.GetPlaced(TokenUse::kWrite).places;
+    return places == nullptr ? layout() : places->layout;
+  }
+  v1::Layout LayoutForRead(uint32_t index) const {
+    const auto places = tokens_.GetPlaced(TokenUse::kRead).places;
+    return places == nullptr ? layout() : places->ForRead(index);
+  }
   virtual uint32_t chunk_size() const = 0;
   // Returns the chunk's index and size, and the generation and the cuts that apply to it.
   virtual v1::ChunkAddress AddressOf(uint32_t index) const = 0;

@@ -5,7 +5,7 @@
 #include "client/chunks/own_host.h"
 #include "common/backoff.h"
 #include "common/cluster_version.h"
-#include "namespace/locate.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn::client {
 namespace {
@@ -16,12 +16,12 @@ constexpr Duration kLifetimeWithSlowDisk = std::chrono::seconds(30);
 }  // namespace
 
 Result<PgId> GroupOf(const v1::Layout& layout, const v1::Pool& pool, uint32_t index) {
-  const GroupRange groups = GroupsOf(pool, layout.generation());
-  if (groups.count == 0) {
+  const std::optional<ChunkGroups> groups = LocateGroups(&pool, layout, index);
+  if (!groups) {
     return Fail(ErrorCode::kUnavailable, "generation {} of pool {} is not in the cluster map",
                 layout.generation(), layout.pool());
   }
-  return LocateChunk(groups, layout.seed(), index);
+  return groups->Of(0);
 }
 
 Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) const {
@@ -31,6 +31,15 @@ Result<Route> ClusterMapCache::Get(const v1::Layout& layout, uint32_t index) con
     return Fail(ErrorCode::kUnavailable, "pool {} is not in the cluster map", layout.pool());
   }
   ASSIGN_OR_RETURN(const PgId id, GroupOf(layout, pool->second, index));
+  Result<Route> route = RouteOf(id);
+  if (!pool->second.has_code()) return route;
+  const ChunkGroups groups = *LocateGroups(&pool->second, layout, index);
+  for (uint32_t part = 1; part < groups.count() && !route; ++part) route = RouteOf(groups.Of(part));
+  if (route) route->is_coded = true;
+  return route;
+}
+
+Result<Route> ClusterMapCache::RouteOf(PgId id) const {
   auto group = groups_.find(id.value);
   if (group == groups_.end()) {
     return Fail(ErrorCode::kUnavailable, "placement group {} is not in the cluster map", id);
@@ -91,6 +100,33 @@ std::vector<Copy> ClusterMapCache::GetCopies(const Route& route) const {
   return copies;
 }
 
+std::vector<Copy> ClusterMapCache::GetCopiesOfCell(const v1::Layout& layout, uint32_t index,
+                                                   uint32_t block) const {
+  absl::MutexLock lock(&mu_);
+  const ChunkGroups groups = *LocateGroups(&pools_.at(layout.pool()), layout, index);
+  const uint32_t own = groups.code().PartOfBlock(block);
+  const auto row = groups_.find(groups.Of(own).value);
+  std::vector<Copy> copies;
+  for (uint32_t step = 0; step < groups.count(); ++step) {
+    Result<Route> route = RouteOf(groups.Of(own + step));
+    if (!route) continue;
+    const ServerId server = route->server;
+    const auto is_same = [&](const Copy& copy) { return copy.route.server == server; };
+    if (std::ranges::any_of(copies, is_same)) continue;
+    route->group = groups.Of(own);
+    route->epoch = row == groups_.end() ? Epoch() : row->second.epoch;
+    copies.push_back({*std::move(route), DistanceTo(servers_.at(server.value)), copies.empty(),
+                      slow_disks_.contains(server.value), /*decodes=*/step > 0});
+  }
+  return copies;
+}
+
+bool ClusterMapCache::IsCoded(const v1::Layout& layout) const {
+  absl::MutexLock lock(&mu_);
+  const auto pool = pools_.find(layout.pool());
+  return pool != pools_.end() && pool->second.has_code();
+}
+
 bool ClusterMapCache::ClaimRefresh() {
   const BootTime now = SystemClock().Now();
   absl::MutexLock lock(&mu_);
@@ -119,15 +155,17 @@ bool ClusterMapCache::Knows(const v1::Layout& layout) const {
   return pool != pools_.end() && GroupsOf(pool->second, layout.generation()).count > 0;
 }
 
-Result<Route> ClusterMapCache::Locate(const v1::Layout& layout, uint32_t index, Deadline deadline) {
+Status ClusterMapCache::Learn(const v1::Layout& layout, Deadline deadline) {
   bool known = false;
   {
     absl::MutexLock lock(&mu_);
     known = Knows(layout);
   }
-  if (!known) {
-    RETURN_IF_ERROR(Refresh(SystemClock().Now(), layout, deadline));
-  }
+  return known ? OkStatus() : Refresh(SystemClock().Now(), layout, deadline);
+}
+
+Result<Route> ClusterMapCache::Locate(const v1::Layout& layout, uint32_t index, Deadline deadline) {
+  RETURN_IF_ERROR(Learn(layout, deadline));
   return Get(layout, index);
 }
 

@@ -21,7 +21,7 @@
 
 namespace cairn::client {
 
-// Returns the placement group of chunk `index`. namespace/locate.h chooses it from the pool
+// Returns the placement group of chunk `index`. rpc/locate.h chooses it from the pool
 // generation that the file was created in. Returns kUnavailable if no group of that generation is
 // known.
 Result<PgId> GroupOf(const v1::Layout& layout, const v1::Pool& pool, uint32_t index);
@@ -45,6 +45,11 @@ class ClusterMapCache {
   // Returns the copies that may answer a read which is addressed with this route. The primary is
   // first, and it is alone while the cluster's version lets no replica answer.
   std::vector<Copy> GetCopies(const Route& route) const;
+  // Returns the disks that can answer a read in the cell of this block of a coded chunk. The first
+  // counts as the primary, and all have the group of the cell's part. REQUIRES: Get() has
+  // succeeded.
+  std::vector<Copy> GetCopiesOfCell(const v1::Layout& layout, uint32_t index, uint32_t block) const;
+  bool IsCoded(const v1::Layout& layout) const;
   Distance GetDistance(ServerId server) const;
   // Returns the active members of the route's group, its primary first.
   absl::InlinedVector<ServerId, 4> GetMembers(const Route& route) const;
@@ -59,6 +64,8 @@ class ClusterMapCache {
   // Returns the epoch before which the chunk's group has last lost power, or 0.
   Epoch GetPowerLoss(const v1::Layout& layout, uint32_t index) const;
   uint64_t power_losses() const { return power_losses_; }  // As in ListenResponse.
+  // Fetches the map if it lacks the layout's groups.
+  Status Learn(const v1::Layout& layout, Deadline deadline);
   // Works like Get, but fetches the map first if the pool is unknown.
   Result<Route> Locate(const v1::Layout& layout, uint32_t index, Deadline deadline);
   // Ensures that the map is not older than `moment` and has the layout's groups, which are created
@@ -93,6 +100,7 @@ class ClusterMapCache {
   Result<bool> FetchPages(PoolId pool, Deadline deadline, const Source& source);
   void ApplyGroups(const v1::ClusterMap& map) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void NotePage(const v1::ClusterMap& map) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  Result<Route> RouteOf(PgId group) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   Distance DistanceTo(const Server& server) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool Knows(const v1::Layout& layout) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
 

@@ -8,6 +8,7 @@
 #include "client/metadata/delegation.h"
 #include "common/await.h"
 #include "rpc/chunk_token.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn::client {
 
@@ -16,7 +17,22 @@ FileTokens::Traits FileTokens::TraitsOf(const std::string& token) {
       token.empty() ? std::nullopt : UncheckedToken::Parse(token);
   if (!parsed) return {};
   const v1::TokenClaims& claims = parsed->claims();
-  return {claims.generation(), claims.era(), !claims.bases().empty()};
+  Traits traits{claims.generation(), claims.era(), !claims.bases().empty()};
+  if (!claims.has_layout()) return traits;
+  traits.places =
+      std::make_shared<const Places>(Places{claims.layout(),
+                                            !claims.has_top() || claims.top() != 0,
+                                            {claims.bases().begin(), claims.bases().end()}});
+  return traits;
+}
+
+// If no layer has the chunk, any disk can say so.
+v1::Layout FileTokens::Places::ForRead(uint32_t index) const {
+  if (has_top || bases.empty()) return layout;
+  const auto highest = std::find_if(bases.begin(), bases.end() - 1, [&](const v1::BaseLayer& base) {
+    return CountsForChunk(base, index);
+  });
+  return LayoutIn(highest->place(), layout);
 }
 
 void FileTokens::Review() {
@@ -51,13 +67,14 @@ void FileTokens::LearnAfterChange(const std::string& token) {
   Review();
 }
 
-std::string FileTokens::For(TokenUse use) const {
+FileTokens::PlacedToken FileTokens::GetPlaced(TokenUse use) const {
   absl::MutexLock lock(&mu_);
-  if (use == TokenUse::kRead) return rights_.read.token;
-  if (use == TokenUse::kWrite) return rights_.write.token;
   const bool is_read_newer =
       std::pair(read_.generation, read_.era) > std::pair(write_.generation, write_.era);
-  return rights_.write.token.empty() || is_read_newer ? rights_.read.token : rights_.write.token;
+  const bool takes_read = use == TokenUse::kSync ? rights_.write.token.empty() || is_read_newer
+                                                 : use == TokenUse::kRead;
+  return takes_read ? PlacedToken{rights_.read.token, read_.places}
+                    : PlacedToken{rights_.write.token, write_.places};
 }
 
 void FileTokens::NoteLayeredGeneration(uint64_t generation) {

@@ -1,9 +1,11 @@
 // The tokens with which this mount uses the bytes of one file: one for reading and one for writing.
-// Chunkservers verify them. The mount only looks at how new they are, and whether they have bases.
+// Chunkservers verify them. The mount only looks at how new they are, and at their layers.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
@@ -29,6 +31,20 @@ class FileTokens {
     bool is_gone = false;  // The file, or its snapshot, was removed.
   };
 
+  // Where a token says that the layers lie.
+  struct Places {
+    v1::Layout layout;
+    bool has_top = false;
+    std::vector<v1::BaseLayer> bases;
+
+    // Returns the layout of the highest layer that may have the chunk.
+    v1::Layout ForRead(uint32_t index) const;
+  };
+  struct PlacedToken {
+    std::string token;
+    std::shared_ptr<const Places> places;  // Null: all layers lie in the file's layout.
+  };
+
   // Takes the token from the reply to an open(2) with these flags. It may be kDeferredToken.
   void Learn(const std::string& token, int open_flags, const v1::Caller& opener);
   // Takes a token with both rights in place of deferred ones.
@@ -36,7 +52,8 @@ class FileTokens {
   // Takes the token from the reply to a change, if it has one and the file is open for writing.
   void LearnAfterChange(const std::string& token);
   // Returns an empty string if there is no such token.
-  std::string For(TokenUse use) const;
+  std::string For(TokenUse use) const { return GetPlaced(use).token; }
+  PlacedToken GetPlaced(TokenUse use) const;
   // Returns the caller as whom the file was last opened for writing.
   v1::Caller Writer() const;
   // Returns whether a handle with these flags needs no further token.
@@ -66,6 +83,7 @@ class FileTokens {
     uint64_t generation = 0;
     uint64_t era = 0;
     bool has_bases = false;
+    std::shared_ptr<const Places> places = nullptr;
   };
 
   static Traits TraitsOf(const std::string& token);

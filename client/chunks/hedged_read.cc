@@ -45,10 +45,11 @@ Result<RawReply> HedgedRead::Run() {
   absl::ReleasableMutexLock lock(&mu_);
   BeginNext(/*prefer_primary=*/false);
   const std::shared_ptr<Channel> channel = attempts_.front().channel.lock();
+  const v1::ReadChunkRequest& request = RequestFor(attempts_.front().copy);
   const Duration patience = attempts_.size() > 1 ? Patience() : timeout_;
   lock.Release();
   if (std::optional<Result<RawReply>> reply =
-          channel->CallOrDetach(v1::CHUNK_READ, request_, AttemptDeadline(deadline_, timeout_),
+          channel->CallOrDetach(v1::CHUNK_READ, request, AttemptDeadline(deadline_, timeout_),
                                 Deadline::After(patience), CallbackOf(0))) {
     OnReply(0, *std::move(reply));
   }
@@ -103,6 +104,12 @@ std::optional<size_t> HedgedRead::BeginNext(bool prefer_primary) {
   return next;
 }
 
+const v1::ReadChunkRequest& HedgedRead::RequestFor(const Copy& copy) {
+  if (!copy.decodes) return request_;
+  if (!decoding_request_) decoding_request_.emplace(request_).set_decodes(true);
+  return *decoding_request_;
+}
+
 Duration HedgedRead::Patience() const {
   Duration longest{0};
   for (const Attempt& attempt : attempts_) {
@@ -120,10 +127,11 @@ Channel::Callback HedgedRead::CallbackOf(size_t attempt) {
 void HedgedRead::Send(size_t attempt) {
   absl::ReleasableMutexLock lock(&mu_);
   const std::shared_ptr<Channel> channel = attempts_[attempt].channel.lock();
+  const v1::ReadChunkRequest& request = RequestFor(attempts_[attempt].copy);
   lock.Release();
   if (channel == nullptr)
     return OnReply(attempt, Fail(ErrorCode::kCancelled, "the mount is shutting down"));
-  channel->CallAsync(v1::CHUNK_READ, request_, {}, AttemptDeadline(deadline_, timeout_),
+  channel->CallAsync(v1::CHUNK_READ, request, {}, AttemptDeadline(deadline_, timeout_),
                      CallbackOf(attempt));
 }
 
@@ -156,9 +164,10 @@ std::optional<size_t> HedgedRead::OnFailure(const Copy& copy, const Status& stat
   const ErrorCode code = status.code();
   const bool is_silent = IsUnreachable(code);
   if (copy.is_primary) primary_error_ = status;
-  if (!copy.is_primary && !is_silent) balancer_->PreferPrimary(copy.route.group);
+  const bool knows_cause = copy.is_primary || copy.decodes;
+  if (!knows_cause && !is_silent) balancer_->PreferPrimary(copy.route.group);
   if (code == ErrorCode::kStaleEpoch || code == ErrorCode::kCancelled ||
-      (copy.is_primary && !is_silent)) {
+      (knows_cause && !is_silent)) {
     result_ = Fail(status);
     return std::nullopt;
   }

@@ -51,6 +51,8 @@ class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
 
   // Marks the next copy as asked and returns it, or nothing if all have been.
   std::optional<size_t> BeginNext(bool prefer_primary) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // The result stays valid without the lock.
+  const v1::ReadChunkRequest& RequestFor(const Copy& copy) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Returns for how long at least one of the pending calls is not late.
   Duration Patience() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void Send(size_t attempt);
@@ -67,6 +69,7 @@ class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
 
   mutable absl::Mutex mu_;
   std::vector<Attempt> attempts_ ABSL_GUARDED_BY(mu_);
+  std::optional<v1::ReadChunkRequest> decoding_request_ ABSL_GUARDED_BY(mu_);
   bool is_hedged_ ABSL_GUARDED_BY(mu_) = false;
   Done done_ ABSL_GUARDED_BY(mu_);
   Status primary_error_ ABSL_GUARDED_BY(mu_);

@@ -51,9 +51,12 @@ void ReadBalancer::Rank(std::vector<Copy>& copies, const ReadRange& range) const
     // Copies on this host share its processors and its cache, so spreading reads gains nothing.
     const bool spreads = copy.distance != Distance::kOwnHost;
     const uint64_t load = spreads ? disk.load_bytes : 0;
+    // A disk on this host would decode through the mount's own link, and one that keeps a stripe
+    // would decode all of it.
+    const Distance distance = copy.decodes ? Distance::kFar : copy.distance;
     return std::tuple(copy.is_slow || disk.late_calls > 0 || now < disk.penalty_end,
-                      wants_primary && !copy.is_primary, copy.distance,
-                      spreads && !ContinuesStripe(disk.last_read, range),
+                      copy.decodes || (wants_primary && !copy.is_primary), distance,
+                      spreads && !copy.decodes && !ContinuesStripe(disk.last_read, range),
                       load + (copy.is_primary ? 0 : bias), !copy.is_primary);
   };
   std::ranges::sort(copies, {}, rank);

@@ -363,6 +363,7 @@ bool Session::Renew() {
         "it has lost changes and rejects further changes until `cairn resume` is run");
   }
   const WriteDelay delay = options_.write_delay();
+  request.set_is_loading(load_pacer_.is_loading());
   request.set_keeps_writes(delay != WriteDelay::kNone);
   request.set_drains_backlog(delay == WriteDelay::kDrainsBacklog);
   if (auto loss = losses_.NextReport(/*at_once=*/false)) *request.mutable_loss() = *std::move(loss);
@@ -377,6 +378,7 @@ bool Session::Renew() {
   const auto& registered = response->registered_files();
   opens_.CloseUnheld(session, std::vector<InodeId>(registered.begin(), registered.end()));
   if (options_.near_full != nullptr) options_.near_full->HeardOfCluster(response->near_full());
+  load_pacer_.SetRate(response->load_bytes_per_second());
   if (response->awaits_backlog()) awaits_backlog_until_ = clock_.Now() + timing::kSessionLife / 2;
   if (response->loss_recorded()) losses_.OnReported(request.loss().number());
   if (response->reclaim()) {

@@ -16,6 +16,7 @@
 #include "client/metadata/allowances.h"
 #include "client/metadata/connect_failures.h"
 #include "client/metadata/leader_channel.h"
+#include "client/metadata/load_pacer.h"
 #include "client/metadata/loss_log.h"
 #include "client/metadata/near_full.h"
 #include "client/metadata/open_registry.h"
@@ -113,6 +114,7 @@ class Session {
   Delegation& delegation() const { return *delegation_; }
   OpenRegistry& opens() { return opens_; }
   Allowances& allowances() { return allowances_; }
+  LoadPacer& load_pacer() { return load_pacer_; }
   RequestNumbers& numbers() { return numbers_; }
   // These two outlast a lost session, and the next one reports the losses.
   KnownNames& names() { return names_; }
@@ -165,6 +167,7 @@ class Session {
                                     : static_cast<const Clock&>(clock_);
   RisingClock file_clock_{clock_};
   Allowances allowances_{clock_};
+  LoadPacer load_pacer_{clock_};
   KnownNames names_;
   LossLog losses_{clock_, &names_, [this] { CheckSoon(); }};
   mutable absl::Mutex mu_;

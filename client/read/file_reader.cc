@@ -74,7 +74,7 @@ void FileReader::ReadAhead(uint64_t from, uint64_t bytes, Deadline deadline) {
     const auto window =
         std::make_shared<ReadaheadWindow>(begin, end - begin, context_.readahead_bytes);
     if (!cache_.Add(ticket, window)) return;
-    window->SetRead(context_.chunks->Prefetch(
+    window->SetReads(context_.chunks->Prefetch(
         file_, begin, end - begin, deadline,
         [window](std::optional<UnverifiedBlocks> blocks) { window->Complete(std::move(blocks)); }));
   }

@@ -64,9 +64,9 @@ ReadaheadWindow::ReadaheadWindow(uint64_t offset, size_t length, ByteCounter tot
   *total_ += length_;
 }
 
-void ReadaheadWindow::SetRead(std::weak_ptr<HedgedRead> read) {
+void ReadaheadWindow::SetReads(std::vector<std::weak_ptr<HedgedRead>> reads) {
   absl::MutexLock lock(&mu_);
-  read_ = std::move(read);
+  reads_ = std::move(reads);
   requested_ = true;
 }
 
@@ -78,12 +78,14 @@ void ReadaheadWindow::Complete(std::optional<UnverifiedBlocks> blocks) {
 
 Payload ReadaheadWindow::Take(uint64_t begin, uint64_t end, Deadline deadline) {
   if (begin < offset_ || end > offset_ + length_) return {};
-  std::shared_ptr<HedgedRead> read;
+  std::vector<std::weak_ptr<HedgedRead>> reads;
   {
     absl::MutexLock lock(&mu_);
-    if (AwaitUntil(mu_, absl::Condition(&requested_), deadline) && !complete_) read = read_.lock();
+    if (AwaitUntil(mu_, absl::Condition(&requested_), deadline) && !complete_) reads = reads_;
   }
-  if (read != nullptr) {
+  for (const std::weak_ptr<HedgedRead>& pending : reads) {
+    const std::shared_ptr<HedgedRead> read = pending.lock();
+    if (read == nullptr) continue;
     const ScopedWait waiting(WaitCause::kChunkserver);
     if (!read->Await(deadline).has_value()) return {};
   }

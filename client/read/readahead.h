@@ -51,8 +51,8 @@ class ReadaheadWindow {
 
   uint64_t offset() const { return offset_; }
   size_t length() const { return length_; }
-  // Take hedges this read while the window is not complete.
-  void SetRead(std::weak_ptr<HedgedRead> read);
+  // Take hedges these reads while the window is not complete.
+  void SetReads(std::vector<std::weak_ptr<HedgedRead>> reads);
   void Complete(std::optional<UnverifiedBlocks> blocks);
   // Waits for the reply and verifies bytes [begin, end). Returns an empty payload if they lie
   // outside the window, the request failed, or a checksum differs.
@@ -63,7 +63,7 @@ class ReadaheadWindow {
   const size_t length_;
   const ByteCounter total_;
   absl::Mutex mu_;
-  std::weak_ptr<HedgedRead> read_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::weak_ptr<HedgedRead>> reads_ ABSL_GUARDED_BY(mu_);
   bool requested_ ABSL_GUARDED_BY(mu_) = false;
   bool complete_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<UnverifiedBlocks> blocks_ ABSL_GUARDED_BY(mu_);

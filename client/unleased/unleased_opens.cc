@@ -194,7 +194,7 @@ Status UnleasedOpens::RefreshMap(const ImmutableFile& file, Deadline deadline) {
     ASSIGN_OR_RETURN(PeekedTree::Answer answer, parts_.tree.Fetch(std::move(request), deadline));
     return std::move(*answer.response.mutable_map());
   };
-  return parts_.map.Refresh(SystemClock().Now(), file.layout(), deadline, peek);
+  return parts_.map.Refresh(SystemClock().Now(), file.LayoutForRead(0), deadline, peek);
 }
 
 Result<std::vector<Payload>> UnleasedOpens::Read(const OpenFilePtr& file, uint64_t offset,
@@ -205,7 +205,7 @@ Result<std::vector<Payload>> UnleasedOpens::Read(const OpenFilePtr& file, uint64
   for (bool has_failed = false;; has_failed = true) {
     ASSIGN_OR_RETURN(const std::shared_ptr<ImmutableFile> version, FileOf(handle, has_failed));
     const bool lacks_map =
-        version->HasChunks() && parts_.map.GetGroup(version->layout(), 0) == PgId();
+        version->HasChunks() && parts_.map.GetGroup(version->LayoutForRead(0), 0) == PgId();
     if (has_failed || lacks_map) {
       const Status mapped = RefreshMap(*version, Earlier(deadline, kLongestMapPeek));
       if (NeedsLease(mapped)) return Fail(mapped);

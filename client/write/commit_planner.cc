@@ -35,7 +35,8 @@ void CommitPlanner::OnFrameStored(const Segment& frame, const WriteAck& ack) {
   UncommittedWrites writes;
   writes.end = frame.end();
   writes.runs.Add(index);
-  const uint32_t blocks = block_counts_.Note(index, ack.version, ack.present_blocks);
+  const uint32_t blocks =
+      block_counts_.Note(index, ack.version, ack.present_blocks, ack.generation);
   if (blocks > 0) writes.present[index] = blocks;
   const uint64_t chunk_begin = uint64_t{index} * contents_.chunk_size();
   if (!contents_.buffer().Touches(chunk_begin, chunk_begin + contents_.chunk_size())) {
@@ -56,7 +57,8 @@ UncommittedWrites CommitPlanner::OnDirectFrameStored(uint64_t offset, const Writ
   const uint32_t index = contents_.ChunkOf(offset);
   UncommittedWrites writes;
   writes.runs.Add(index);
-  writes.present[index] = block_counts_.Note(index, ack.version, ack.present_blocks);
+  writes.present[index] =
+      block_counts_.Note(index, ack.version, ack.present_blocks, ack.generation);
   contents_.ClipToCutsSince(ack.generation, writes);
   return writes;
 }

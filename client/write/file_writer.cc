@@ -119,9 +119,18 @@ Status FileWriter::TryBufferPiece(uint64_t& offset, WriteKind kind, std::span<co
 Status FileWriter::AcquireBudget(uint64_t offset, WriteKind kind, size_t length, BootTime& began) {
   const uint64_t charge = MaxChargeOf(length);
   bool file_is_full = false;
+  bool is_load = false;
   {
     absl::MutexLock lock(&mu_);
     file_is_full = contents_.buffer().charge() + charge > context_.file_buffer_bytes;
+    is_load = contents_.map().placement().later_pool() != 0 && !kind.writeback;
+  }
+  // What is buffered must be stored before the file can move, so the wait comes before that.
+  LoadPacer& pacer = context_.metadata->session().load_pacer();
+  while (is_load && !pacer.TryTake(length)) {
+    const KernelPages::LeaseWait wait(owner_.kernel_pages(), {offset, offset + length});
+    pacer.Await();
+    began = SystemClock().Now();
   }
   if (file_is_full) StartFlush();
   if (context_.budget->TryAcquire(charge)) return OkStatus();
@@ -446,7 +455,8 @@ void FileWriter::OnFrameDone(const Segment& frame, const Status& status, const W
       NoteProgress();
       status.ok() ? commits_.OnFrameStored(frame, ack) : DropFrame(frame, status);
       appends_.OnFrameStored(frame, ack);
-      if (status.ok() && !ack.synced) syncs_.Add(contents_.ChunkOf(frame.offset), ack.epoch);
+      if (status.ok() && !ack.synced)
+        syncs_.Add(contents_.ChunkOf(frame.offset), ack.epoch, ack.place);
     }
     if (!rounds_.IsClean()) ArmTimer();
     const bool awaits_timer = !commits_.IsDue() && !rounds_.IsClean();

@@ -375,7 +375,7 @@ Status FileWriter::ReserveRange(uint64_t begin, uint64_t end) {
 
 UncommittedWrites FileWriter::OnDirectWriteAck(uint64_t offset, const WriteAck& ack) {
   absl::MutexLock lock(&mu_);
-  syncs_.Add(contents_.ChunkOf(offset), ack.epoch);
+  syncs_.Add(contents_.ChunkOf(offset), ack.epoch, ack.place);
   NoteProgress();
   return commits_.OnDirectFrameStored(offset, ack);
 }

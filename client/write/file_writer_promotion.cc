@@ -85,7 +85,7 @@ void FileWriter::ContinuePromotion(const std::shared_ptr<Promotion>& promotion,
       self->NoteProgress();
       {
         absl::MutexLock lock(&self->mu_);
-        self->syncs_.Add(0, ack.epoch);
+        self->syncs_.Add(0, ack.epoch, ack.place);
       }
       self->ContinuePromotion(promotion, errors);
     });

@@ -6,9 +6,14 @@
 
 namespace cairn::client {
 
-uint32_t NewestBlockCounts::Note(uint32_t index, ChunkVersion version, uint32_t blocks) {
+uint32_t NewestBlockCounts::Note(uint32_t index, ChunkVersion version, uint32_t blocks,
+                                 uint64_t generation) {
   Count& newest = newest_[index];
-  if (version == ChunkVersion() || version >= newest.version) newest = {version, blocks};
+  // A new generation may have come with a top in another group, whose versions are unrelated.
+  if (version == ChunkVersion() ||
+      std::pair(generation, version) >= std::pair(newest.generation, newest.version)) {
+    newest = {version, blocks, generation};
+  }
   return newest.blocks;
 }
 

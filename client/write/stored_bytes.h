@@ -19,7 +19,7 @@ class NewestBlockCounts {
  public:
   // Notes an answer, and returns the newest count of its chunk. One without a version is the
   // newest.
-  uint32_t Note(uint32_t index, ChunkVersion version, uint32_t blocks);
+  uint32_t Note(uint32_t index, ChunkVersion version, uint32_t blocks, uint64_t generation = 0);
   // These are for chunks that have no write in flight.
   void Forget(uint32_t index) { newest_.erase(index); }
   void ForgetAll() { newest_.clear(); }
@@ -28,6 +28,7 @@ class NewestBlockCounts {
   struct Count {
     ChunkVersion version;
     uint32_t blocks = 0;
+    uint64_t generation = 0;
   };
   std::map<uint32_t, Count> newest_;
 };

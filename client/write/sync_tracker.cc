@@ -4,8 +4,8 @@
 
 namespace cairn::client {
 
-void SyncTracker::Add(uint32_t index, Epoch epoch) {
-  pending_.Add(index, epoch);
+void SyncTracker::Add(uint32_t index, Epoch epoch, WritePlace place) {
+  pending_.Add(index, epoch, place);
   ++acknowledgements_;
 }
 

@@ -11,7 +11,7 @@ namespace cairn::client {
 // acknowledgement has succeeded, so each fsync answers for itself. No I/O. Thread-compatible.
 class SyncTracker {
  public:
-  void Add(uint32_t index, Epoch epoch);
+  void Add(uint32_t index, Epoch epoch, WritePlace place = {});
   void AddAll(const UnsyncedChunks& chunks);
   void ForgetOwnWrites();
   // The chunks that the next fsync must cover.

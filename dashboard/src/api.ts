@@ -187,6 +187,40 @@ export interface Mirror {
   snapshots: unknown[];
 }
 
+export interface PoolStatus {
+  pool: {
+    id: number,
+    copies: number,
+    disk_class?: string,
+    code?: {data_parts: number, parity_parts: number},
+  };
+  data_bytes: Int64;
+  disk_bytes: Int64;
+  available_bytes: Int64;
+  tolerance?: {hosts: number, disks: number};
+  is_readable: boolean;
+}
+
+export interface MoveBacklog {
+  count: Int64;
+  size_bytes: Int64;
+  is_partial: boolean;
+}
+
+export interface LayoutStatus {
+  pools: PoolStatus[];
+  saved_bytes: Int64;
+  waiting?: MoveBacklog;
+  due?: MoveBacklog;
+  bytes_per_second: Int64;
+  seconds_left: Int64;
+  is_paused: boolean;
+  is_urgent: boolean;
+  load_bytes_per_second: Int64;
+  obstacles: string[];
+  stuck_inodes: Int64[];
+}
+
 export interface Overview {
   led: boolean;
   status: {
@@ -210,6 +244,7 @@ export interface Overview {
   queues?: Queue[];
   queue_count?: Int64;
   mirrors?: Mirror[];
+  layout?: LayoutStatus;
   graces?: {disk: number, seconds_left: number}[];
   redundancy: RedundancyCell[];
   risks: {disk: number, only_copy_bytes: Int64}[];

@@ -8,6 +8,7 @@ namespace cairn {
 namespace {
 
 // One nearer pair outweighs as many farther ones as a group has members.
+constexpr int kSameDisk = 1000000;  // Only parts can share one.
 constexpr int kSameChunkserver = 10000;
 constexpr int kSameHost = 100;
 constexpr int kSameRack = 1;
@@ -24,6 +25,7 @@ int LeastNearnessIn(const std::string& rack, std::span<const PlacementTarget* co
 }  // namespace
 
 int NearnessOf(const PlacementTarget& a, const PlacementTarget& b) {
+  if (&a == &b) return kSameDisk;
   if (a.chunkserver != ServerId() && a.chunkserver == b.chunkserver) return kSameChunkserver;
   if (!a.host.empty() && a.host == b.host) return kSameHost;
   return !a.rack.empty() && a.rack == b.rack ? kSameRack : 0;

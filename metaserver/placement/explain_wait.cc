@@ -7,6 +7,8 @@
 #include <optional>
 
 #include "common/units.h"
+#include "metaserver/placement/coded_sets.h"
+#include "metaserver/placement/plan_rebuilds.h"
 
 namespace cairn {
 namespace {
@@ -29,9 +31,10 @@ std::string NameOf(const ClusterShape& shape, const PlacementTarget& server) {
 
 bool AnotherMayTake(const ClusterShape& shape, const v1::PlacementGroup& group,
                     const MovePolicy& policy) {
+  const PartSpread spread(shape);
   return std::any_of(shape.targets.begin(), shape.targets.end(), [&](const auto& target) {
     return FindMember(group, target.first) == nullptr && MayTakeGroups(target.second, policy) &&
-           IsOfClass(target.second, ClassOf(shape, group));
+           IsOfClass(target.second, ClassOf(shape, group)) && spread.MayHold(group, target.second);
   });
 }
 
@@ -42,7 +45,11 @@ const PlacementTarget* FindAwaited(const ClusterShape& shape, const GroupCopies&
   for (const v1::Member& member : copies.group->members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
     if (target == nullptr || target->view.reliable()) continue;
-    if (CountsAsCopy(member, *target, last_copy, policy)) return target;
+    const bool is_awaited = copies.spare_parts
+                                ? member.state() == v1::MEMBER_ACTIVE &&
+                                      IsAwaitedForParts(*target, *copies.spare_parts, policy)
+                                : CountsAsCopy(member, *target, last_copy, policy);
+    if (is_awaited) return target;
   }
   return nullptr;
 }
@@ -50,7 +57,7 @@ const PlacementTarget* FindAwaited(const ClusterShape& shape, const GroupCopies&
 // Returns nothing if the end of the grace would start no copying.
 std::optional<uint32_t> GraceSeconds(const ClusterShape& shape, const GroupCopies& copies,
                                      const PlacementTarget& awaited, const MovePolicy& policy) {
-  if (awaited.in_maintenance || copies.wanted == 1) return std::nullopt;
+  if (awaited.in_maintenance || (copies.wanted == 1 && !copies.spare_parts)) return std::nullopt;
   if (!AnotherMayTake(shape, *copies.group, policy)) return std::nullopt;
   const Duration missed = std::max(awaited.silence, awaited.view.ailing_for);
   const auto left = std::chrono::duration_cast<std::chrono::seconds>(policy.grace - missed);
@@ -73,6 +80,10 @@ std::string ExplainAbsence(const ClusterShape& shape, const GroupCopies& copies,
 // What the servers without a copy could do.
 std::string ExplainTargets(const ClusterShape& shape, const v1::PlacementGroup& group,
                            uint32_t wanted, const MovePolicy& policy) {
+  if (group.holds_parts()) {
+    if (AnotherMayTake(shape, group, policy)) return "queued for repair";
+    return "no other host has a disk that can take the parts";
+  }
   uint32_t in_service = 0;
   uint32_t free_but_full = 0;
   const std::string_view disk_class = ClassOf(shape, group);
@@ -109,9 +120,12 @@ GroupCopies CountCopies(const ClusterShape& shape, const v1::PlacementGroup& gro
   if (size != shape.sizes.end()) copies.bytes = size->second.bytes;
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
-    if (target == nullptr || !MayServe(member, target->view)) continue;
+    if (target == nullptr || !MayServe(member, target->view) || member.rebuilds()) continue;
     ++copies.serving;
     copies.staying += target->draining ? 0 : 1;
+  }
+  if (group.holds_parts() && copies.serving == 0) {
+    copies.spare_parts = CountSpareParts(*shape.pools, *shape.groups, group, ViewsOf(shape));
   }
   return copies;
 }
@@ -119,11 +133,14 @@ GroupCopies CountCopies(const ClusterShape& shape, const v1::PlacementGroup& gro
 std::string ExplainWait(const ClusterShape& shape, const v1::PlacementGroup& group,
                         const MovePolicy& policy) {
   const GroupCopies copies = CountCopies(shape, group);
-  if (copies.serving == 0) return "no replica is online";
+  if (!copies.is_readable()) {
+    return group.holds_parts() ? "too few parts are online" : "no replica is online";
+  }
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* target = FindTarget(shape, member.server());
-    const bool coming = member.state() == v1::MEMBER_SYNCING && !member.passed_by() &&
-                        target != nullptr && target->view.answers() && !target->view.wavers();
+    const bool coming = (member.state() == v1::MEMBER_SYNCING || member.rebuilds()) &&
+                        !member.passed_by() && target != nullptr && target->view.answers() &&
+                        !target->view.wavers();
     if (coming) return "";
   }
   const std::string absence = ExplainAbsence(shape, copies, policy);
@@ -134,7 +151,7 @@ std::map<ServerId, uint32_t> ListGraces(const ClusterShape& shape, const MovePol
   std::map<ServerId, uint32_t> graces;
   for (const auto& [id, group] : *shape.groups) {
     const GroupCopies copies = CountCopies(shape, group);
-    if (copies.serving == 0 || copies.serving >= copies.wanted) continue;
+    if (!copies.is_readable() || copies.serving >= copies.wanted) continue;
     const PlacementTarget* awaited = FindAwaited(shape, copies, policy);
     if (awaited == nullptr) continue;
     if (const auto seconds = GraceSeconds(shape, copies, *awaited, policy)) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "metaserver/placement/plan_moves.h"
@@ -15,6 +16,11 @@ struct GroupCopies {
   uint32_t serving = 0;  // members that may serve
   uint32_t staying = 0;  // of those, on servers that are not drained
   uint64_t bytes = 0;    // as its primary last said
+  // For a group of parts that does not serve: how many more its set can lose.
+  std::optional<int> spare_parts;
+
+  bool is_readable() const { return serving > 0 || spare_parts.value_or(-1) >= 0; }
+  bool has_nothing_to_spare() const { return IsLastCopy(serving, wanted) || spare_parts == 0; }
 };
 GroupCopies CountCopies(const ClusterShape& shape, const v1::PlacementGroup& group);
 

@@ -4,6 +4,8 @@
 #include <cmath>
 #include <string>
 
+#include "rpc/pool_layout.h"
+
 namespace cairn {
 namespace {
 
@@ -130,6 +132,22 @@ absl::flat_hash_map<ServerId, double> FailureDomains::EvenBytes(
     }
   }
   return even;
+}
+
+// Several parts may share a disk, which then counts as one copy of a larger size.
+uint64_t SpaceForFiles(std::span<const PlacementTarget* const> disks, const v1::Pool& pool,
+                       uint64_t PlacementTarget::* bytes) {
+  std::vector<DiskRoom> rooms;
+  rooms.reserve(disks.size());
+  for (const PlacementTarget* disk : disks)
+    rooms.push_back({disk, static_cast<double>(disk->*bytes)});
+  const CodeGeometry code = GeometryOf(pool.code());
+  const uint32_t pieces =
+      std::min(std::max(code.parts(), pool.copies()), static_cast<uint32_t>(disks.size()));
+  double space = FailureDomains(rooms).RoomForFiles(std::max(pieces, 1U));
+  if (code.is_coded()) space *= static_cast<double>(pieces * code.data_parts) / code.parts();
+  // No sum of sizes that disks have told may exceed the result's type.
+  return static_cast<uint64_t>(std::min(space, 1.8e19));
 }
 
 }  // namespace cairn

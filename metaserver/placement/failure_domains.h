@@ -43,4 +43,8 @@ class FailureDomains {
   double room_ = 0;
 };
 
+// Returns how many bytes of the pool's files fit into that figure of the disks.
+uint64_t SpaceForFiles(std::span<const PlacementTarget* const> disks, const v1::Pool& pool,
+                       uint64_t PlacementTarget::* bytes);
+
 }  // namespace cairn

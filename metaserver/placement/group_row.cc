@@ -56,6 +56,7 @@ bool MayServe(const v1::Member& member, const ServerView& view) {
 }
 
 void Activate(v1::PlacementGroup& group) {
+  for (v1::Member& member : *group.mutable_members()) member.clear_rebuilds();
   RecordActive(group);
   auto& members = *group.mutable_members();
   for (v1::Member& member : members) {
@@ -79,6 +80,7 @@ void MakeInactive(v1::Member& member, v1::MemberState state) {
   member.set_state(state);
   member.set_incarnation(0);
   member.clear_boot_id();
+  member.clear_rebuilds();
   member.set_passed_by(false);
 }
 
@@ -87,6 +89,7 @@ void BeginEpoch(const v1::PlacementGroup& before, v1::PlacementGroup& next) {
   next.set_activated_epoch(before.activated_epoch());
   *next.mutable_activated() = before.activated();
   next.set_lost(before.lost() || next.lost());
+  next.set_holds_parts(before.holds_parts());
   next.set_power_lost_epoch(std::max(before.power_lost_epoch(), next.power_lost_epoch()));
   if (IsActivated(before) && KeepsPrimary(before, next) && KeepsActive(before, next)) {
     RecordActive(next);

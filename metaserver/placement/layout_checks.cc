@@ -5,22 +5,15 @@
 #include <vector>
 
 #include "common/units.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/explain_wait.h"
 #include "metaserver/placement/failure_domains.h"
+#include "metaserver/placement/fault_tolerance.h"
 
 namespace cairn {
 namespace {
 
 using DiskList = std::vector<const PlacementTarget*>;
-
-DiskList DisksInService(const ClusterShape& shape, std::string_view disk_class) {
-  DiskList disks;
-  for (const auto& [id, target] : shape.targets) {
-    const bool is_gone = target.view.presence == ServerView::Presence::kGone;
-    if (!is_gone && !target.draining && IsOfClass(target, disk_class)) disks.push_back(&target);
-  }
-  return disks;
-}
 
 // Over how many of each the copies of a group are spread. All but one of them may fail.
 struct CopySpread {
@@ -56,6 +49,12 @@ Status CheckTolerance(const std::string& subject, const CopySpread& before, cons
   return Status::Error(ErrorCode::kNotEmpty,
                        "{} would survive the loss of {} (--less-safe allows that)", subject,
                        fmt::join(losses, ", and of "));
+}
+
+// In terms of copies that would survive as much.
+CopySpread SpreadOfPlan(const ClusterShape& shape, const v1::Pool& pool) {
+  const v1::FaultTolerance tolerance = PlanTolerance(shape, pool).value_or(v1::FaultTolerance());
+  return {size_t{tolerance.disks()} + 1, size_t{tolerance.hosts()} + 1, 0};
 }
 
 Status CheckEnoughDisks(const DiskList& disks, const v1::Pool& pool) {
@@ -115,7 +114,7 @@ Status CheckPoolFits(const ClusterShape& shape, const MovePolicy& policy, const 
     }
   }
   std::vector<DiskRoom> rooms;
-  for (const PlacementTarget* disk : DisksInService(shape, disk_class)) {
+  for (const PlacementTarget* disk : ListDisksInService(shape, disk_class)) {
     const auto available = static_cast<double>(disk->available_bytes);
     const double room = available + static_cast<double>(disk->stored_bytes.value_or(0));
     const double kept_free = room * static_cast<double>(100 - policy.full_percent) / 100;
@@ -137,7 +136,14 @@ Status CheckPoolChange(const ClusterShape& shape, const MovePolicy& policy, cons
   const v1::Pool& now = shape.pools->at(PoolId(wanted.id()));
   const bool grows = wanted.copies() > now.copies();
   const bool enters_class = wanted.has_disk_class() && wanted.disk_class() != now.disk_class();
-  const DiskList disks = DisksInService(shape, wanted.disk_class());
+  const DiskList disks = ListDisksInService(shape, wanted.disk_class());
+  if (now.has_code()) {
+    return Status::Error(
+        ErrorCode::kInvalidArgument,
+        "pool {} is erasure-coded: use 'cairn layout set' and 'cairn layout apply' "
+        "to move its files",
+        now.id());
+  }
   if (grows || enters_class) {
     RETURN_IF_ERROR(CheckEnoughDisks(disks, wanted));
     ASSIGN_OR_RETURN(const uint64_t bytes, SumPool(shape, now));
@@ -145,7 +151,7 @@ Status CheckPoolChange(const ClusterShape& shape, const MovePolicy& policy, cons
     if (grows) RETURN_IF_ERROR(CheckPoolFits(shape, policy, wanted, bytes, ""));
   }
   // Copies that are missing now would be repaired, so they count.
-  CopySpread before = SpreadOver(DisksInService(shape, now.disk_class()), now.copies());
+  CopySpread before = SpreadOver(ListDisksInService(shape, now.disk_class()), now.copies());
   CopySpread after = SpreadOver(disks, wanted.copies());
   before.disks = now.copies();
   after.disks = wanted.copies();
@@ -154,18 +160,38 @@ Status CheckPoolChange(const ClusterShape& shape, const MovePolicy& policy, cons
 
 Status CheckClassOfLayout(const ClusterShape& shape, const v1::Pool& wanted,
                           bool allows_less_safe) {
-  const DiskList disks = DisksInService(shape, wanted.disk_class());
+  const DiskList disks = ListDisksInService(shape, wanted.disk_class());
   RETURN_IF_ERROR(CheckEnoughDisks(disks, wanted));
   return CheckTolerance(fmt::format("files on {} disks", wanted.disk_class()),
-                        SpreadOver(DisksInService(shape, ""), wanted.copies()),
+                        SpreadOver(ListDisksInService(shape, ""), wanted.copies()),
                         SpreadOver(disks, wanted.copies()), allows_less_safe);
+}
+
+Status CheckLaterPool(const ClusterShape& shape, const v1::Pool& writes, const v1::Pool& later,
+                      bool allows_less_safe) {
+  RETURN_IF_ERROR(later.has_code()
+                      ? CheckDisksForCode(shape, later)
+                      : CheckEnoughDisks(ListDisksInService(shape, later.disk_class()), later));
+  return CheckTolerance(later.has_code()
+                            ? fmt::format("files coded with {}", CodeName(later.code()))
+                            : fmt::format("files on {} disks", later.disk_class()),
+                        SpreadOfPlan(shape, writes), SpreadOfPlan(shape, later), allows_less_safe);
 }
 
 Status CheckDiskClassChange(const ClusterShape& shape, ServerId disk, const std::string& disk_class,
                             bool allows_less_safe) {
   for (const auto& [id, pool] : *shape.pools) {
     if (pool.is_removed() || ClassAdmits(pool.disk_class(), disk_class)) continue;
-    DiskList disks = DisksInService(shape, pool.disk_class());
+    if (pool.has_code()) {
+      ClusterShape without = shape;
+      without.targets[disk].disk_class = disk_class;
+      if (CheckDisksForCode(shape, pool).ok()) RETURN_IF_ERROR(CheckDisksForCode(without, pool));
+      RETURN_IF_ERROR(CheckTolerance(fmt::format("without it, pool {}", id),
+                                     SpreadOfPlan(shape, pool), SpreadOfPlan(without, pool),
+                                     allows_less_safe));
+      continue;
+    }
+    DiskList disks = ListDisksInService(shape, pool.disk_class());
     const CopySpread before = SpreadOver(disks, pool.copies());
     std::erase_if(disks, [&](const PlacementTarget* each) { return each->id == disk; });
     RETURN_IF_ERROR(

@@ -19,6 +19,10 @@ Status CheckPoolChange(const ClusterShape& shape, const MovePolicy& policy, cons
 // For new files. The class is compared with the same copies on all disks.
 Status CheckClassOfLayout(const ClusterShape& shape, const v1::Pool& wanted, bool allows_less_safe);
 
+// For idle files, which are compared with those in the pool for writes.
+Status CheckLaterPool(const ClusterShape& shape, const v1::Pool& writes, const v1::Pool& later,
+                      bool allows_less_safe);
+
 // Looks at the pools that would lose the disk.
 Status CheckDiskClassChange(const ClusterShape& shape, ServerId disk, const std::string& disk_class,
                             bool allows_less_safe);

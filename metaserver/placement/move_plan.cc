@@ -95,7 +95,8 @@ MovePlan::Traffic MovePlan::TrafficOf(ServerId disk) const {
 }
 
 bool MovePlan::IsFreeToMove(const v1::PlacementGroup& group) const {
-  return !held_.contains(PgId(group.id())) && shape_.sizes.contains(PgId(group.id()));
+  return !held_.contains(PgId(group.id())) && !HasChangedSet(group) &&
+         shape_.sizes.contains(PgId(group.id()));
 }
 
 GroupStanding MovePlan::Assess(const v1::PlacementGroup& group) const {
@@ -128,6 +129,7 @@ GroupStanding MovePlan::Assess(const v1::PlacementGroup& group) const {
 // end must not use up the turns of those that can.
 void MovePlan::CountCopiesUnderWay(const v1::PlacementGroup& group) {
   const v1::Member* primary = PrimaryOf(group);
+  if (const v1::Member* rebuilder = FindRebuilder(group)) return CountRebuild(group, *rebuilder);
   for (const v1::Member& member : group.members()) {
     if (member.state() != v1::MEMBER_SYNCING || primary == nullptr) continue;
     const ServerView& view = TargetOf(member.server()).view;
@@ -141,6 +143,13 @@ void MovePlan::CountCopiesUnderWay(const v1::PlacementGroup& group) {
     }
     traffic_[ServerId(member.server())].bytes_in += static_cast<double>(left + kBytesOfAnyCopy);
   }
+}
+
+void MovePlan::CountRebuild(const v1::PlacementGroup& group, const v1::Member& rebuilder) {
+  Traffic& traffic = traffic_[ServerId(rebuilder.server())];
+  ++traffic.copies_in;
+  traffic.bytes_in += static_cast<double>(loads_.BytesOf(group) + kBytesOfAnyCopy);
+  traffic.repairs = true;
 }
 
 void MovePlan::MarkUnsettled(const v1::PlacementGroup& group) {
@@ -254,7 +263,7 @@ DiskRanking::Choice MovePlan::ChooseOn(TargetLoads::Scale scale, const v1::Place
   }
   return ranking->second.Best(loads_.StayingMembers(group), [&](const PlacementTarget& target) {
     return is_allowed(target) && FindMember(group, target.id) == nullptr &&
-           HasRoomFor(group, target.id);
+           HasRoomFor(group, target.id) && part_spread_.MayHold(group, target);
   });
 }
 
@@ -302,6 +311,15 @@ void MovePlan::AddMember(const v1::PlacementGroup& group, ServerId disk,
   Change(group, std::move(next));
 }
 
+void MovePlan::AddRebuilder(const v1::PlacementGroup& group, v1::PlacementGroup next) {
+  const ServerId disk(next.members(0).server());
+  CountRebuild(group, next.members(0));
+  loads_.Add(group, disk);
+  UpdateRankings(group, disk);
+  MarkUnsettled(next);
+  Change(group, std::move(next));
+}
+
 void MovePlan::HandOver(const v1::PlacementGroup& group, ServerId successor) {
   v1::PlacementGroup next = group;
   auto& members = *next.mutable_members();
@@ -315,6 +333,10 @@ void MovePlan::HandOver(const v1::PlacementGroup& group, ServerId successor) {
 
 void MovePlan::Change(const v1::PlacementGroup& before, v1::PlacementGroup next) {
   held_.insert(PgId(before.id()));
+  if (before.holds_parts()) changed_sets_.emplace(before.id());
+  for (const v1::PlacementGroup* sibling : SiblingsOf(*shape_.pools, *shape_.groups, before)) {
+    changed_sets_.emplace(sibling->id());
+  }
   BeginEpoch(before, next);
   updates_.push_back(std::move(next));
 }

@@ -9,6 +9,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/disk_ranking.h"
 #include "metaserver/placement/plan_moves.h"
 #include "metaserver/placement/plan_slow_members.h"
@@ -62,6 +63,11 @@ class MovePlan {
   // Returns whether the group is whole, its size is known, and this plan has not changed it.
   bool IsFreeToMove(const v1::PlacementGroup& group) const;
 
+  // A plan changes one group of a set, because it judges rule E6 by the rows.
+  bool HasChangedSet(const v1::PlacementGroup& group) const {
+    return changed_sets_.contains(PgId(group.id()));
+  }
+  const PartSpread& part_spread() const { return part_spread_; }
   // Returns the active member that the group can best do without.
   std::optional<ServerId> ChooseLeaver(const v1::PlacementGroup& group) const;
   // Looks among the disks that answer, are open for groups, have the pool's class, and have room.
@@ -80,6 +86,8 @@ class MovePlan {
   void QueueRepair(const v1::PlacementGroup& group, ServerId disk);
   // The disk joins as a syncing member. `leaver` is the one that it will replace.
   void AddMember(const v1::PlacementGroup& group, ServerId disk, std::optional<ServerId> leaver);
+  // The first member of `next` is to decode the parts of the group.
+  void AddRebuilder(const v1::PlacementGroup& group, v1::PlacementGroup next);
   void HandOver(const v1::PlacementGroup& group, ServerId successor);
   void Change(const v1::PlacementGroup& before, v1::PlacementGroup next);
   size_t change_count() const { return updates_.size(); }
@@ -88,6 +96,7 @@ class MovePlan {
  private:
   GroupStanding Assess(const v1::PlacementGroup& group) const;
   void CountCopiesUnderWay(const v1::PlacementGroup& group);
+  void CountRebuild(const v1::PlacementGroup& group, const v1::Member& rebuilder);
   void MarkUnsettled(const v1::PlacementGroup& group);
   void ChooseWhoGoes(GroupStanding& standing);
   bool IsWelcome(const v1::PlacementGroup& group, ServerId comer, ServerId leaver) const;
@@ -100,11 +109,13 @@ class MovePlan {
   const MovePolicy& policy_;
   TargetLoads loads_;
   const SlowMembers slow_members_;
+  const PartSpread part_spread_{shape_};
   const bool knows_sizes_;
   const double median_fill_;
   std::vector<GroupStanding> standings_;
   absl::flat_hash_map<ServerId, Traffic> traffic_;
-  absl::flat_hash_set<PgId> held_;  // These groups are not free to move.
+  absl::flat_hash_set<PgId> held_;          // These groups are not free to move.
+  absl::flat_hash_set<PgId> changed_sets_;  // All groups of those.
   // By scale and the class of a pool. Each is made when it is first needed.
   std::map<std::pair<TargetLoads::Scale, std::string_view>, DiskRanking> rankings_;
   std::vector<v1::PlacementGroup> updates_;

@@ -133,6 +133,7 @@ class ByteMoves {
   bool MayMove(const v1::PlacementGroup& group, ServerId from, ServerId to) const {
     if (!plan_.IsFreeToMove(group) || FindMember(group, to) != nullptr) return false;
     if (plan_.loads().IsLight(group)) return false;
+    if (!plan_.part_spread().MayHold(group, plan_.TargetOf(to.value))) return false;
     if (!IsOfClass(plan_.TargetOf(to.value), ClassOf(plan_.shape(), group))) return false;
     const ServerId primary(PrimaryOf(group)->server());
     if (plan_.TrafficOf(primary).copies_out >= plan_.policy().rebalanced) return false;
@@ -226,6 +227,9 @@ bool MoveToClasses(MovePlan& plan) {
 }
 
 bool IsCrowded(const MovePlan& plan, const v1::PlacementGroup& group) {
+  if (group.holds_parts() && !group.members().empty()) {
+    return plan.loads().Neighbours(group, plan.TargetOf(group.members(0).server())) > 0;
+  }
   const TargetLoads::Neighbourhood members = plan.loads().StayingMembers(group);
   for (size_t i = 0; i < members.size(); ++i) {
     for (size_t j = 0; j < i; ++j) {

@@ -4,6 +4,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "common/hash.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/disk_ranking.h"
 
 namespace cairn {
@@ -73,6 +74,31 @@ class MemberChooser {
     for (const NewLoad* load : chosen) members.push_back(load->server);
   }
 
+  PartDomain ChooseDomain(CodeGeometry code) const {
+    std::vector<const PlacementTarget*> disks;
+    disks.reserve(loads_.size());
+    for (const NewLoad& load : loads_) disks.push_back(&load.target);
+    return ChoosePartDomain(disks, code);
+  }
+
+  // Returns false if the domains are too few.
+  bool AddSet(CodeGeometry code, PartDomain domain, std::vector<const PlacementServer*>& members) {
+    std::vector<const PlacementTarget*> taken;
+    const auto has_place = [&](const PlacementTarget& target) {
+      const auto is_near = [&](const auto* other) { return ShareDomain(domain, *other, target); };
+      return std::cmp_less(std::ranges::count_if(taken, is_near), code.parity_parts);
+    };
+    while (taken.size() < code.parts()) {
+      const PlacementTarget* disk = ranking_.Best(taken, has_place).disk;
+      if (disk == nullptr) return false;
+      NewLoad& load = *by_id_.at(disk->id);
+      ranking_.Set(load.target, load.Rank(++load.memberships));
+      taken.push_back(disk);
+      members.push_back(load.server);
+    }
+    return true;
+  }
+
  private:
   std::vector<NewLoad> loads_;
   absl::flat_hash_map<ServerId, NewLoad*> by_id_;
@@ -94,6 +120,22 @@ Result<std::vector<const PlacementServer*>> PlanGroupMembers(
   std::vector<const PlacementServer*> members;
   const uint32_t count = GroupCountFor(copies, static_cast<uint32_t>(servers.size()));
   for (uint32_t i = 0; i < count; ++i) chooser.AddGroup(copies, members);
+  return members;
+}
+
+Result<std::vector<const PlacementServer*>> PlanSetMembers(
+    CodeGeometry code, std::span<const PlacementServer> servers) {
+  MemberChooser chooser(servers);
+  const PartDomain domain = chooser.ChooseDomain(code);
+  const uint32_t sets =
+      std::clamp(GroupCountFor(code.parts(), static_cast<uint32_t>(servers.size())), 1U,
+                 kMostGroupsOfGeneration / code.parts());
+  std::vector<const PlacementServer*> members;
+  for (uint32_t i = 0; i < sets; ++i) {
+    if (chooser.AddSet(code, domain, members)) continue;
+    return Fail(ErrorCode::kUnavailable, "too few disks are up for the code {}+{}: {}",
+                code.data_parts, code.parity_parts, servers.size());
+  }
   return members;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cairn/v1/common.pb.h"
+#include "common/code_geometry.h"
 #include "common/ids.h"
 #include "common/status.h"
 
@@ -49,6 +50,10 @@ inline bool IsOutgrown(const v1::Pool& pool, uint32_t targets) {
 // primaries are spread by weight. kUnavailable says how many servers are missing.
 Result<std::vector<const PlacementServer*>> PlanGroupMembers(
     PoolId pool, uint32_t copies, std::span<const PlacementServer> servers);
+
+// The same for a coded pool, whose groups have one member each and form sets (rule E6).
+Result<std::vector<const PlacementServer*>> PlanSetMembers(
+    CodeGeometry code, std::span<const PlacementServer> servers);
 
 // The same as rows. All members are active, for an empty group has nothing to copy. Ids and epochs
 // are left to the one who commits them.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/status.h"
+#include "metaserver/placement/coded_sets.h"
 
 namespace cairn {
 namespace {
@@ -89,17 +90,48 @@ v1::PlacementGroup StartFrom(const v1::PlacementGroup& group, const Source& sour
     }
   }
   BeginEpoch(group, next);
-  if (source.lost_power) next.set_power_lost_epoch(next.epoch());
+  // Parts count only once they are synced, so a loss of power takes none.
+  if (source.lost_power && !group.holds_parts()) next.set_power_lost_epoch(next.epoch());
   return next;
+}
+
+// A damaged disk decodes the parts that it has lost before it serves.
+v1::PlacementGroup StartPartsFrom(const v1::PlacementGroup& group, ServerId source,
+                                  const ServerViews& views) {
+  v1::PlacementGroup next = StartFrom(group, {source}, views(source));
+  for (v1::Member& member : *next.mutable_members()) {
+    if (member.server() == source.value) member.set_rebuilds(!HasSoundCopy(group, views));
+  }
+  return next;
+}
+
+// A former member that returns has missed nothing, and ends the rebuild.
+std::optional<v1::PlacementGroup> PlanDuringRebuild(const v1::PlacementGroup& group,
+                                                    const v1::Member& rebuilder,
+                                                    const ServerViews& views) {
+  for (const v1::Member& former : group.activated()) {
+    const ServerId server(former.server());
+    const ServerView view = views(server);
+    if (former.server() == rebuilder.server() || FindMember(group, server) == nullptr) continue;
+    if (view.answers() && !IsDamaged(former, view)) return StartFrom(group, {server}, view);
+  }
+  const ServerId server(rebuilder.server());
+  const ServerView view = views(server);
+  if (view.presence != Presence::kAlive || IsUnrestarted(rebuilder, view)) return std::nullopt;
+  return StartFrom(group, {server}, view);
 }
 
 }  // namespace
 
 std::optional<v1::PlacementGroup> PlanMembers(const v1::PlacementGroup& group,
                                               const ServerViews& views) {
+  if (const v1::Member* rebuilder = FindRebuilder(group)) {
+    return PlanDuringRebuild(group, *rebuilder, views);
+  }
   if (!AnyMayServe(group, views)) {
     const std::optional<Source> source = ChooseReliableSource(group, views);
     if (!source) return std::nullopt;  // the group waits for its members
+    if (group.holds_parts()) return StartPartsFrom(group, source->server, views);
     return StartFrom(group, *source, views(source->server));
   }
   v1::PlacementGroup next = group;

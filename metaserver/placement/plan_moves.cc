@@ -6,6 +6,7 @@
 
 #include "metaserver/placement/move_plan.h"
 #include "metaserver/placement/plan_balance.h"
+#include "metaserver/placement/plan_rebuilds.h"
 
 namespace cairn {
 namespace {
@@ -97,6 +98,7 @@ void PlanRepairs(MovePlan& plan) {
     return std::tuple(a->serving, b->bytes) < std::tuple(b->serving, a->bytes);
   });
   for (const GroupStanding* standing : open) {
+    if (plan.HasChangedSet(*standing->group)) continue;
     if (standing->settled >= standing->wanted) {
       if (!LetLeave(plan, *standing)) DropSyncing(plan, *standing);
       continue;
@@ -147,8 +149,19 @@ std::string_view ClassOf(const ClusterShape& shape, const v1::PlacementGroup& gr
   return pool == shape.pools->end() ? std::string_view() : pool->second.disk_class();
 }
 
+std::vector<const PlacementTarget*> ListDisksInService(const ClusterShape& shape,
+                                                       std::string_view disk_class) {
+  std::vector<const PlacementTarget*> disks;
+  for (const auto& [id, target] : shape.targets) {
+    const bool is_gone = target.view.presence == ServerView::Presence::kGone;
+    if (!is_gone && !target.draining && IsOfClass(target, disk_class)) disks.push_back(&target);
+  }
+  return disks;
+}
+
 std::vector<v1::PlacementGroup> PlanMoves(const ClusterShape& shape, const MovePolicy& policy) {
   MovePlan plan(shape, policy);
+  PlanRebuilds(plan);
   PlanRepairs(plan);
   PlanBalance(plan);
   return plan.TakeUpdates();

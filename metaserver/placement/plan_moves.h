@@ -103,6 +103,10 @@ inline bool IsOfClass(const PlacementTarget& target, std::string_view pool_class
   return ClassAdmits(pool_class, target.disk_class);
 }
 
+// Returns the disks of that class that are neither gone nor drained.
+std::vector<const PlacementTarget*> ListDisksInService(const ClusterShape& shape,
+                                                       std::string_view disk_class);
+
 // The server has room, and no operator keeps new groups from it.
 bool IsOpenForGroups(const PlacementTarget& target, const MovePolicy& policy);
 // May the server take one more group?

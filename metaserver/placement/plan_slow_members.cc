@@ -127,6 +127,7 @@ bool SlowMembers::CanBeReplaced(const v1::PlacementGroup& group, Purpose purpose
 bool SlowMembers::AreNeeded(const v1::PlacementGroup& group) const {
   const auto is_slow = [this](const v1::Member& member) { return IsSlow(member); };
   if (std::ranges::none_of(group.members(), is_slow)) return false;
+  if (group.holds_parts()) return true;  // No write waits for them, and reads decode around them.
   const auto [known, is_new] = needed_.try_emplace(PgId(group.id()));
   if (is_new) known->second = !CanBeReplaced(group, Purpose::kToGoOn);
   return known->second;
@@ -194,7 +195,8 @@ std::set<ServerId> FindDisksWithRoomElsewhere(const ClusterShape& shape, const M
     const auto is_listed = [&](const v1::Member& member) {
       return member.state() == v1::MEMBER_ACTIVE && disks.contains(ServerId(member.server()));
     };
-    if (group.lost() || std::ranges::none_of(group.members(), is_listed)) continue;
+    if (group.lost() || group.holds_parts()) continue;
+    if (std::ranges::none_of(group.members(), is_listed)) continue;
     if (slow_members.MayPassBy(group)) continue;
     for (const v1::Member& member : group.members()) {
       if (is_listed(member)) disks.erase(ServerId(member.server()));

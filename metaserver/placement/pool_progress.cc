@@ -51,7 +51,7 @@ void AddGroupTo(v1::PoolProgress& progress, const ClusterShape& shape,
     if (disk == nullptr) continue;
     if (!IsOfClass(*disk, disk_class)) {
       ++misplaced;
-    } else if (member.state() != v1::MEMBER_SYNCING) {
+    } else if (member.state() != v1::MEMBER_SYNCING && !member.rebuilds()) {
       ++placed;
     } else if (const auto copy = shape.copies.find({PgId(group.id()), disk->id});
                copy != shape.copies.end()) {

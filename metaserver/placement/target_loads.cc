@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/failure_domains.h"
 #include "metaserver/placement/plan_groups.h"
 
@@ -198,6 +199,16 @@ void TargetLoads::MovePrimary(const v1::PlacementGroup& group, ServerId from, Se
 TargetLoads::Neighbourhood TargetLoads::StayingMembers(const v1::PlacementGroup& group,
                                                        ServerId left_out) const {
   Neighbourhood staying;
+  for (const v1::PlacementGroup* sibling : SiblingsOf(*shape_.pools, *shape_.groups, group)) {
+    const PlacementTarget* last = nullptr;  // Of two, the newer one stays.
+    for (const v1::Member& member : sibling->members()) {
+      const PlacementTarget* other = shape_.targets.Find(ServerId(member.server()));
+      if (other == nullptr || member.state() == v1::MEMBER_LEAVING) continue;
+      if (last == nullptr || !IsOnItsWayOut(*other)) last = other;
+    }
+    if (last != nullptr) staying.push_back(last);
+  }
+  if (group.holds_parts()) return staying;
   const std::string_view disk_class = ClassOf(shape_, group);
   for (const v1::Member& member : group.members()) {
     const PlacementTarget* other = shape_.targets.Find(ServerId(member.server()));
@@ -211,7 +222,7 @@ int TargetLoads::Neighbours(const v1::PlacementGroup& group, const PlacementTarg
                             ServerId left_out) const {
   int neighbours = 0;
   for (const PlacementTarget* other : StayingMembers(group, left_out)) {
-    if (other->id != target.id) neighbours += NearnessOf(target, *other);
+    if (other->id != target.id || group.holds_parts()) neighbours += NearnessOf(target, *other);
   }
   return neighbours;
 }

@@ -54,7 +54,7 @@ class TargetLoads {
   int PrimariesOf(const v1::PlacementGroup& group, ServerId server) const;
 
   // Returns the members that stay, except `left_out`. Who drains, is gone or is misplaced does not
-  // stay.
+  // stay. For a group of parts, it returns those of the other groups of its set.
   Neighbourhood StayingMembers(const v1::PlacementGroup& group, ServerId left_out = {}) const;
   // Returns how close the target is to the other members that stay, by NearnessOf().
   int Neighbours(const v1::PlacementGroup& group, const PlacementTarget& target,

@@ -14,6 +14,7 @@ Result<std::shared_ptr<const Admission>> LoadAdmission(const ReadView& view) {
   admission->last_fence = state.next_fence();
   admission->era = state.books().era();
   admission->sync_era = state.books().sync_era();
+  admission->move_era = state.books().move_era();
   ASSIGN_OR_RETURN(const auto keys, LoadRow<v1::TokenKeysRecord>(view, schema::TokenKeysKey()));
   if (keys) admission->keys.assign(keys->keys().begin(), keys->keys().end());
   ASSIGN_OR_RETURN(admission->fences, LoadRows<v1::Fence>(view, schema::kFencePrefix));
@@ -41,6 +42,7 @@ const v1::TokenKey* Admission::FindKey(uint32_t id) const {
 void Admission::Tell(const v1::HeartbeatRequest& request, v1::HeartbeatResponse& response) const {
   response.set_last_fence(last_fence);
   response.set_era(era);
+  response.set_move_era(move_era);
   // Whoever knows more is not from this history: it gets everything.
   const uint64_t known = request.fences_known() > last_fence ? 0 : request.fences_known();
   const auto first =

@@ -26,8 +26,9 @@ struct Admission {
   std::vector<v1::TokenKey> keys;  // oldest first
   std::vector<v1::Fence> fences;   // by sequence
   uint64_t last_fence = 0;         // ever made; 0: none
-  uint64_t era = 0;                // These two are as in Books.
+  uint64_t era = 0;                // These three are as in Books, as of the start of the era.
   uint64_t sync_era = 0;
+  uint64_t move_era = 0;
 
   // What new tokens are sealed with: the newest key that every chunkserver with a lease has, or the
   // newest there is; nullptr: there is none.

@@ -114,8 +114,8 @@ groups:
         for: 15m
         labels: {code: LAYOUT_STUCK, severity: warning}
         annotations:
-          summary: "A pool's disk class cannot take all its copies."
-          description: "Add disks of that class, free space on them, or run 'cairn pool set --pool P --class any'."
+          summary: "Data cannot move to the disk class or pool where it belongs."
+          description: "Add disks or free space, or run 'cairn pool set --pool P --class any'. For moves, 'cairn layout status' gives the reason."
       - alert: CairnLost
         expr: max by (job) (cairn_health_items{code="LOST"}) > 0
         for: 30s

@@ -78,6 +78,9 @@ Status AddFileMap(const v1::Command& command, const MetadataTransaction& txn,
                                                         : pool->generation());
   layout.set_seed(command.layout_seed());
   layout.set_chunk_size(ChunkSizeOf(policy, *pool));
+  if (policy.later_pool() != 0) {
+    *inode.mutable_file()->mutable_placement() = MakePlacement(policy, layout.generation());
+  }
   return OkStatus();
 }
 

@@ -75,6 +75,7 @@
   ROW("y", LayerUser,         true,  kNone,    Empty,                                              \
                                     (InodeId layer, uint32_t kind, InodeId user, uint64_t serial)) \
   ROW("z", LayerMark,         true,  kNone,    Empty,            (InodeId layer))                  \
+  ROW("+", MoveTimer,         true,  kNone,    Empty,   (uint64_t due_ms, bool is_layer, InodeId)) \
   /* Snapshots. The first two sort after all other keys: they are often scanned to their */        \
   /* end, and such a scan steps over every tombstone up to the next row. */                        \
   ROW("~", Snapshot,          true,  kNone,    SnapshotRow,                                        \

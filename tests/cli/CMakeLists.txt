@@ -11,7 +11,8 @@ cairn_test(cli_test
     dev/dev_cluster_test.cc dev/dev_metaservers_test.cc dev/process_test.cc dev/shape_test.cc
     files/change_command_test.cc files/shell_scanner_test.cc
     files/cursor_file_test.cc files/df_test.cc files/layout_verbs_test.cc files/risk_text_test.cc
-    files/mount_caller_test.cc
+    files/layout_apply_test.cc files/layout_plan_test.cc files/layout_status_test.cc
+    files/layout_text_test.cc files/layout_walk_test.cc files/mount_caller_test.cc
     metaservers/group_view_test.cc metaservers/meta_verbs_test.cc
     metaservers/metaserver_health_test.cc
     monitoring/events_test.cc monitoring/fsck_test.cc monitoring/status_watch_test.cc

@@ -111,6 +111,13 @@ void FakeGroup::ServeFleet(FakeMember& member) {
       [this](const auto& request) { return on_break_lock(request); });
   HandleChange<v1::EvictSessionRequest, v1::EvictSessionResponse>(member, v1::ADMIN_EVICT_SESSION,
                                                                   on_evict_session);
+  Handle<v1::WhereRequest, v1::WhereResponse>(member, v1::ADMIN_WHERE, false,
+                                              [](const auto&) { return v1::WhereResponse(); });
+  Handle<v1::ApplyLayoutRequest, v1::ApplyLayoutResponse>(
+      member, v1::ADMIN_APPLY_LAYOUT, true,
+      [this](const auto& request) { return on_apply_layout(request); });
+  Handle<v1::GetLayoutStatusRequest, v1::LayoutStatus>(
+      member, v1::ADMIN_GET_LAYOUT_STATUS, true, [this](const auto&) { return layout_status; });
 }
 
 void FakeGroup::Serve(FakeMember& member) {

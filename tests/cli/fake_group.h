@@ -83,6 +83,8 @@ class FakeGroup {
   v1::ListLocksResponse locks;
   std::function<Result<v1::BreakLockResponse>(const v1::BreakLockRequest&)> on_break_lock;
   std::function<Status(const v1::EvictSessionRequest&)> on_evict_session;
+  std::function<Result<v1::ApplyLayoutResponse>(const v1::ApplyLayoutRequest&)> on_apply_layout;
+  Result<v1::LayoutStatus> layout_status = v1::LayoutStatus();
   // Before one answers GetStatus.
   std::function<void(FakeMember&)> on_status = [](FakeMember&) {};
 

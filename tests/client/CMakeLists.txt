@@ -30,7 +30,8 @@ cairn_test(cairn_client_data_test
           chunks/kept_writes_test.cc metadata/known_names_test.cc metadata/loss_log_test.cc write_back_test.cc
           chunks/hedged_read_test.cc chunks/read_balancer_test.cc chunks/send_pacer_test.cc
           chunks/send_queue_test.cc chunks/send_scheduler_test.cc chunks/send_window_test.cc
-          delegation/batch_sizer_test.cc write/write_budget_test.cc
+          delegation/batch_sizer_test.cc write/write_budget_test.cc chunks/joined_read_test.cc
+          metadata/load_pacer_test.cc
   DEPS cairn_fake_cluster)
 cairn_test(cairn_delegation_test
   SOURCES delegation/delegation_policy_test.cc delegation/delegation_state_test.cc metadata/delegation_test.cc

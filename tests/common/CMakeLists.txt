@@ -10,7 +10,7 @@ cairn_test(cairn_common_test
           periodic_thread_test.cc thread_pool_test.cc service_notifier_test.cc
           server_command_line_test.cc file_damage.cc leveldb_recovery_test.cc synced_mark_file_test.cc
           mount_id_test.cc ballast_files_test.cc disk_verdict_test.cc free_descriptors_test.cc shortage_watch_test.cc
-          syslog_sink_test.cc retry_test.cc cancellation_test.cc
+          syslog_sink_test.cc retry_test.cc cancellation_test.cc code_geometry_test.cc
   DEPS cairn_common cairn_server_command_line cairn_service_notifier)
 cairn_test(cairn_file_presence_test
   SOURCES file_presence_test.cc forgetful_files.cc short_disk.cc shortage_episode.cc

@@ -43,7 +43,7 @@ cairn_decoders(base_decoders
   rpc/socket_bio.cc rpc/stream.cc rpc/tls.cc rpc/tls_credentials.cc rpc/tls_stream.cc tests/common/forgetful_files.cc)
 cairn_decoders(server_decoders
   chunkserver/chunkserver_config.cc chunkserver/replication/core/group_row.cc
-  chunkserver/replication/core/append_record.cc
+  chunkserver/replication/core/append_record.cc chunkserver/replication/core/chunk_manifest.cc
   chunkserver/replication/core/layer_access.cc chunkserver/replication/core/wire.cc
   chunkserver/replication/map/fence_list.cc chunkserver/replication/map/group_table.cc
   chunkserver/service/request_checks.cc chunkserver/service/token_gate.cc chunkserver/store/chunk_format.cc
@@ -78,6 +78,7 @@ endfunction()
 cairn_fuzzer(acl 50000)
 cairn_fuzzer(address 30000)
 cairn_fuzzer(backup 10000)
+cairn_fuzzer(chunk_manifest 30000)
 cairn_fuzzer(chunk_request 50000)
 cairn_fuzzer(chunk_rows 50000)
 cairn_fuzzer(config 5000)

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "chunkserver/replication/core/chunk_manifest.h"
 #include "chunkserver/store/chunk_format.h"
 #include "common/data_directory.h"
 #include "common/file.h"
@@ -116,6 +117,17 @@ std::vector<std::string> ChunkRows() {
           "n" + CrcKey(id, 5)};
 }
 
+// Without the padding, so that mutations hit the message.
+std::string ManifestSeed(uint32_t blocks) {
+  ChunkManifest manifest({InodeId(9), 2}, kMinChunkSize, 7);
+  for (uint32_t block = 0; block < blocks; block += 7) {
+    manifest.Set(block, block % 3 == 0 ? ChunkManifest::Block::kZeros : ChunkManifest::Block::kData,
+                 block);
+  }
+  const std::string bytes(manifest.Serialize().view());
+  return "\x01" + bytes.substr(0, bytes.find_last_not_of('\0') + 1);
+}
+
 }  // namespace
 
 Seeds DiskSeeds() {
@@ -124,6 +136,7 @@ Seeds DiskSeeds() {
       {"log_segment", {Segment(false), Segment(true)}},
       {"log_facts", {Facts(""), Facts(Encode(kThree))}},
       {"snapshot", {"\xff" + Snapshot(), "\x01" + Snapshot()}},
+      {"chunk_manifest", {ManifestSeed(0), ManifestSeed(200)}},
       {"chunk_rows", ChunkRows()},
       {"identity", {IdentitySeed("", 0), IdentitySeed("5d1f0c", 2), IdentitySeed("5d1f0c", 2, 3)}}};
 }

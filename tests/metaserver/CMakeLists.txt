@@ -26,7 +26,8 @@ cairn_test(cairn_metacluster_test
           runtime/chunkserver_disks_test.cc placement/plan_moves_standing_test.cc runtime/map_pages_test.cc
           leader/disks/move_monitor_test.cc placement/disk_ranking_test.cc placement/failure_domains_test.cc
           placement/id_table_test.cc placement/plan_balance_test.cc placement/plan_classes_test.cc
-          placement/pool_progress_test.cc placement/layout_checks_test.cc
+          placement/pool_progress_test.cc placement/layout_checks_test.cc placement/coded_sets_test.cc
+          leader/moves/move_progress_test.cc
   DEPS cairn_meta_api)
 # Disks and metadata that are damaged, went back in time or exist twice.
 cairn_test(cairn_metaguard_test

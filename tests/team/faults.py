@@ -1,5 +1,6 @@
 """What happens to the servers. Each fault ends by itself, and says which errors it explains."""
 
+import itertools
 import random
 import signal
 import time
@@ -10,8 +11,8 @@ from loop_disks import take_all_room
 from machines import ServerHost
 from recovery import NOTICES, await_healthy, eventually
 from report import Report
-from team_cluster import METASERVERS, SERVER_MBIT, TeamCluster
-from workload import SCRATCH
+from team_cluster import METASERVERS, SERVER_MBIT, WORKSTATION, TeamCluster
+from workload import DATA, HOME, PROJECTS, SCRATCH
 
 LOST_WRITES = r"Input/output error|I/O error|were lost|lost writes|aborted: .* lost power"
 # SQLite calls every failed fsync a "disk I/O error".
@@ -22,11 +23,13 @@ class Faults:
     """One fault at a time. Servers are started again within the timeout of the mounts."""
 
     NAMES = ("restart", "power_cut", "full_disk", "replacement", "crash", "blackout", "partition",
-             "freeze", "slow_link", "long_outage", "pool_change")
+             "freeze", "slow_link", "long_outage", "pool_change", "relayout")
 
     def __init__(self, cluster: TeamCluster, report: Report, seed: int) -> None:
         self._cluster, self._report = cluster, report
         self._random = random.Random(f"{seed} faults")
+        self._layouts = itertools.cycle([("--code", "4+2", "--after", "5s"),
+                                         ("--code", "off", "--copies", "2"), ("--copies", "3")])
 
     def schedule(self, names: list[str]) -> Iterator[Callable[[], None]]:
         """Each fault occurs once before any is repeated. The first round has a fixed order."""
@@ -89,6 +92,18 @@ class Faults:
             cluster.admin("pool", "set", *change, "--wait", "--timeout", 600)
         for disk in disks:
             cluster.admin("disk", "set", disk, "--class", "hdd")
+
+    def relayout(self) -> None:
+        """All files move to the next layout while they are in use, and during the next fault."""
+        cluster = self._cluster
+        layout = next(self._layouts)
+        self._report.log(f"  to {' '.join(layout)}")
+        for area in (HOME, DATA, PROJECTS):
+            path = cluster.path(WORKSTATION, area)
+            # It skips what is frozen, and directories that go meanwhile.
+            cluster.admin("layout", "set", path, "-R", "--less-safe", *layout, check=False)
+            cluster.admin("layout", "apply", path, "-R", "--less-safe")
+        self._wait(10, 20)
 
     def partition(self) -> None:
         self._cluster.network.cut(self._choose_host().name)

@@ -11,6 +11,10 @@ std::optional<ServerId> GroupRow::primary() const {
   return std::nullopt;
 }
 
+bool GroupRow::IsRebuilding() const {
+  return std::ranges::any_of(members, &GroupMember::rebuilds);
+}
+
 bool GroupRow::IsMember(ServerId server) const {
   return std::any_of(members.begin(), members.end(),
                      [&](const GroupMember& m) { return m.server == server; });
@@ -62,8 +66,10 @@ GroupRowPtr GroupRowOf(const v1::PlacementGroup& message) {
     if (member.state() == v1::MEMBER_NONE) continue;
     row->members.push_back({ServerId(member.server()), member.state() == v1::MEMBER_ACTIVE,
                             Incarnation(member.incarnation()), member.state() == v1::MEMBER_LEAVING,
-                            member.passed_by()});
+                            member.passed_by(), member.rebuilds()});
   }
+  row->holds_parts = message.holds_parts();
+  row->is_lost = message.lost();
   row->last_activated = Epoch(message.activated_epoch());
   for (const v1::Member& member : message.activated()) {
     row->last_active.push_back(

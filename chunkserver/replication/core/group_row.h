@@ -20,6 +20,7 @@ struct GroupMember {
   Incarnation incarnation;  // This start of the server is the one that is active.
   bool leaving = false;     // It stops being a member once it knows of this epoch (rule C1).
   bool passed_by = false;   // It is slow, and the group goes on without it (decision 0036).
+  bool rebuilds = false;    // It has yet to decode the group's parts.
 };
 
 // A member that was active in the last activated epoch, as it ran then.
@@ -42,9 +43,13 @@ struct GroupRow {
   std::vector<GroupMember> members;
   Epoch last_activated;
   std::vector<ActivatedMember> last_active;
+  bool holds_parts = false;  // Its pool is erasure-coded.
+  bool is_lost = false;
 
   // The first active member.
   std::optional<ServerId> primary() const;
+  // Returns whether the primary has yet to decode the group's parts.
+  bool IsRebuilding() const;
   bool IsMember(ServerId server) const;
   bool IsActive(ServerId server) const;
   size_t active_count() const;

@@ -36,6 +36,12 @@ enum class ReplicationBug {
   kDamageFallsThrough,     // S5: a bad block is read from the layer below
   kMissingFallsThrough,    // S5: a chunk that the primary has lost is taken for an absent one
   kFoldNotSynced,          // S6: a fold is answered before it is on disk
+  kWritesInAnyGroup,       // E1: a request is served outside the group of the token's top
+  kOldMoveWrites,          // E2: a move writes although its era has passed
+  kMoveNotSynced,          // E3: a move is answered before it is on disk
+  kDecodesUnchecked,       // E4: parts and decoded blocks are not compared with the writer's CRCs
+  kOnePartProvesAbsence,   // E8: a coded chunk is absent if one part is
+  kOldTokenSeesHole,       // E9: a token from before a move is told that a chunk is absent
 };
 
 #ifdef CAIRN_SEEDED_BUGS

@@ -4,6 +4,8 @@
 #include <optional>
 #include <vector>
 
+#include "common/await.h"
+
 namespace cairn {
 
 OwnDisk::OwnDisk(ChunkStore& store, GroupTable& table, ChunkChanges& changes, int queue_depth)
@@ -42,6 +44,26 @@ Status OwnDisk::SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync) {
   StopIfFailed(status);
   if (status.ok()) NoteWritten();
   return status;
+}
+
+Status OwnDisk::SavePools() {
+  std::string pools;
+  {
+    absl::MutexLock lock(&pools_mu_);
+    const auto is_free = [this]()
+                             ABSL_SHARED_LOCKS_REQUIRED(pools_mu_) { return !is_saving_pools_; };
+    if (!AwaitUntil(pools_mu_, is_free, Deadline::After(kHoldWait))) {
+      return {ErrorCode::kBusy, "the pools are being saved"};
+    }
+    pools = table_.Pools().SerializeAsString();
+    if (pools.empty() || pools == saved_pools_) return OkStatus();
+    is_saving_pools_ = true;
+  }
+  Status saved = store_.StorePools(pools);
+  absl::MutexLock lock(&pools_mu_);
+  is_saving_pools_ = false;
+  if (saved.ok()) saved_pools_ = std::move(pools);
+  return saved;
 }
 
 Status OwnDisk::ForEachChunk(PgId group, ListScope scope,

@@ -56,6 +56,9 @@ class OwnDisk {
   bool MustHealFirst(const GroupRow& row, ChunkId id);
   // Makes a write as durable as it asks to be.
   Status SyncAfterWrite(ChunkId id, v1::ReplicateRequest::Sync sync);
+  // Stores the table's pools if they have changed, so that a restore of older metadata can find the
+  // chunks that have moved there (rule E10).
+  Status SavePools();
   // Visits the chunks of the group in the order of their ids, until `visit` fails.
   Status ForEachChunk(PgId group, ListScope scope,
                       const std::function<Status(const ChunkInfo&)>& visit);
@@ -71,6 +74,9 @@ class OwnDisk {
   CopyThrottle throttle_{clock_};
   std::atomic<bool> failed_{false};
   std::atomic<BootTime> last_written_{BootTime()};
+  absl::Mutex pools_mu_;
+  bool is_saving_pools_ ABSL_GUARDED_BY(pools_mu_) = false;
+  std::string saved_pools_ ABSL_GUARDED_BY(pools_mu_);
   DiskQueue queue_;  // It comes last, because its tasks use the rest.
 };
 

@@ -241,6 +241,11 @@ Status BlockRepair::RepairBlock(const GroupRow& group, ChunkBlocks& own, uint32_
 }
 
 Status BlockRepair::RepairRange(PgId group_id, Epoch epoch, ChunkId id, BlockRange range) {
+  if (const GroupRowPtr row = parts_.table.Current(group_id).row; row && row->holds_parts) {
+    const bool is_intact =
+        parts_.disk.store().FetchBlocks(id, range.first, range.count()).has_value();
+    return is_intact ? OkStatus() : part_repair_.Repair(*row, id);
+  }
   HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));
   if (!held.ok()) return Status::Error(ErrorCode::kUnavailable, "chunk {} is being written", id);
   ASSIGN_OR_RETURN(const Assignment assignment, parts_.table.CheckLeaseAndEpoch(group_id, epoch));
@@ -390,6 +395,10 @@ Status BlockRepair::HealTornChunk(const GroupRow& group, ChunkId id) {
 
 Status BlockRepair::HealChunk(const GroupRow& group, ChunkId id, Duration waited,
                               const WitnessPatience& patience, std::set<ServerId>& hung) {
+  if (group.holds_parts) {
+    const Status repaired = part_repair_.Repair(group, id);
+    return repaired.code() == ErrorCode::kIoError ? OkStatus() : repaired;  // It has been reported.
+  }
   HeldChunk held(parts_.disk.GateOf(id), Deadline::After(kHoldWait));
   if (!held.ok()) return Status::Error(ErrorCode::kUnavailable, "chunk {} is being written", id);
   ASSIGN_OR_RETURN(std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(id));

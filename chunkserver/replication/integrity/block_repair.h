@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "chunkserver/replication/core/block_sources.h"
+#include "chunkserver/replication/layers/part_repair.h"
 #include "chunkserver/replication/parts.h"
 #include "chunkserver/replication/peers/block_hashes.h"
 
@@ -19,7 +20,12 @@ Result<ChunkRead> FetchFromStore(ChunkStore& store, const v1::FetchBlocksRequest
 // Thread-safe.
 class BlockRepair {
  public:
-  explicit BlockRepair(const ReplicationParts& parts) : parts_(parts) {}
+  BlockRepair(const ReplicationParts& parts, PartRepair& part_repair)
+      : parts_(parts), part_repair_(part_repair) {}
+
+  // A part of a coded chunk has no other copy, so RepairRange() and the healing of suspect blocks
+  // pass it on to this.
+  PartRepair& part_repair() { return part_repair_; }
 
   // Finds the blocks of `range` that do not match here and replaces them by a member's: one of the
   // same version and stamp, or else see CheckCandidate. The chunk is held meanwhile.
@@ -101,6 +107,7 @@ class BlockRepair {
                    const WitnessPatience& patience, std::set<ServerId>& hung);
 
   const ReplicationParts& parts_;
+  PartRepair& part_repair_;
   SystemClock clock_;
 };
 

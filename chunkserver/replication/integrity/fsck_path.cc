@@ -34,6 +34,12 @@ void FsckPath::ListStored(const ListStoredCall& call) {
       if (!info.has_value()) return call.Fail(info.error());
       if (info->has_value()) *stored.mutable_summary() = SummaryOf(**info);
     }
+    // Other disks have the same file, so one that cannot be read is left out.
+    v1::ClusterMap saved;
+    if (request.with_summaries() && request.after_index() == UINT32_MAX &&
+        saved.ParseFromString(parts_.disk.store().LoadPools().value_or(""))) {
+      response.mutable_pools()->Swap(saved.mutable_pools());
+    }
     response.set_end(chunks->size() < request.limit());
     call.Reply(response);
   });

@@ -46,6 +46,15 @@ Status EraList::CheckEra(uint64_t era) const {
                        known);
 }
 
+// No chunk is removed for a move whose era has not begun.
+Status EraList::CheckNotMoved(const LayerAccess& access) const {
+  if (access.bases != nullptr || access.issued_era >= std::min(move_era_.load(), known_.load()) ||
+      ReplicationBugIs(ReplicationBug::kOldTokenSeesHole)) {
+    return OkStatus();
+  }
+  return {ErrorCode::kTokenRefused, "the file may have moved since the token was issued"};
+}
+
 Result<EraTicket> EraList::AdmitWrite(uint64_t era) {
   absl::MutexLock lock(&mu_);
   RETURN_IF_ERROR(CheckEra(era));

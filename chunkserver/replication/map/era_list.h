@@ -25,6 +25,8 @@ class EraList {
 
   // Takes the era of a heartbeat's answer, before its lease counts. A restore may lower it.
   void Take(uint64_t era);
+  void TakeMoveEra(uint64_t era) { move_era_ = era; }
+  bool has_moves() const { return move_era_ != 0; }
   // No write of an earlier era is under way, or will be let in.
   uint64_t Passed();
 
@@ -34,12 +36,16 @@ class EraList {
   // An era may pass between two leases. So a write asks again when it is ordered, and a read of
   // bases when it has their bytes. REQUIRES: the lease was checked just before.
   Status CheckEra(uint64_t era) const;
+  // No era ends a token without bases, so this is asked before its chunk is called absent (rule
+  // E9).
+  Status CheckNotMoved(const LayerAccess& access) const;
 
  private:
   struct Use;
 
   const GroupTable& table_;
   std::atomic<uint64_t> known_{0};  // It changes under the lock.
+  std::atomic<uint64_t> move_era_{0};
   // A token may tell before a heartbeat does that the cluster has left era 0.
   std::atomic<bool> has_seen_era_{false};
   absl::Mutex mu_;

@@ -55,7 +55,7 @@ void GroupTable::Apply(const v1::ClusterMap& map, bool whole) {
   std::vector<PgId> changed;
   {
     absl::WriterMutexLock lock(&mu_);
-    for (const v1::Pool& pool : map.pools()) min_active_[PoolId(pool.id())] = pool.min_active();
+    for (const v1::Pool& pool : map.pools()) pools_[PoolId(pool.id())] = pool;
     bool moved = false;
     for (const v1::ServerAddress& server : map.servers()) {
       ServerLocation& known = servers_[ServerId(server.server())];
@@ -135,8 +135,9 @@ std::vector<ServerId> GroupTable::ailing() const {
 }
 
 Assignment GroupTable::AssignmentOf(const GroupRowPtr& row) const {
-  const auto pool = min_active_.find(row->pool);
-  return {row, RoleIn(*row, self_, incarnation_), pool == min_active_.end() ? 1 : pool->second};
+  const auto pool = pools_.find(row->pool);
+  return {row, RoleIn(*row, self_, incarnation_),
+          pool == pools_.end() ? 1 : pool->second.min_active()};
 }
 
 Status GroupTable::LeaseStatus() const {
@@ -224,6 +225,31 @@ std::vector<PgId> GroupTable::Kept() const {
 v1::Settings GroupTable::settings() const {
   absl::ReaderMutexLock lock(&mu_);
   return settings_;
+}
+
+Result<ChunkGroups> GroupTable::LocateChunk(const v1::Layout& layout, uint32_t index) const {
+  {
+    absl::ReaderMutexLock lock(&mu_);
+    const auto pool = pools_.find(PoolId(layout.pool()));
+    const auto groups = LocateGroups(pool == pools_.end() ? nullptr : &pool->second, layout, index);
+    if (groups) return *groups;
+  }
+  WantRefresh();
+  return Fail(ErrorCode::kUnavailable, "generation {} of pool {} is not yet known to this server",
+              layout.generation(), layout.pool());
+}
+
+std::optional<GroupSet> GroupTable::SetOf(const GroupRow& row) const {
+  absl::ReaderMutexLock lock(&mu_);
+  const auto pool = pools_.find(row.pool);
+  return pool == pools_.end() ? std::nullopt : FindSet(pool->second, row.id);
+}
+
+v1::ClusterMap GroupTable::Pools() const {
+  v1::ClusterMap map;
+  absl::ReaderMutexLock lock(&mu_);
+  for (const auto& [id, pool] : pools_) *map.add_pools() = pool;
+  return map;
 }
 
 void GroupTable::OnChange(std::function<void(const std::vector<PgId>&)> on_change) {

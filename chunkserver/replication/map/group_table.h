@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,7 @@
 #include "common/cluster_version.h"
 #include "common/ids.h"
 #include "common/status.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 
@@ -92,6 +94,11 @@ class GroupTable {
   std::optional<ServerLocation> Locate(ServerId server) const;
   std::vector<ServerLocation> Servers() const;
   v1::Settings settings() const;
+  // kUnavailable: the pool or its generation is not known yet, and a refresh was requested.
+  Result<ChunkGroups> LocateChunk(const v1::Layout& layout, uint32_t index) const;
+  std::optional<GroupSet> SetOf(const GroupRow& row) const;
+  // Returns a map that has only the pools.
+  v1::ClusterMap Pools() const;
   // The groups of which this server is the primary, and those in which it is active. Both sorted.
   std::vector<PgId> Led() const;
   std::vector<PgId> Kept() const;
@@ -122,7 +129,7 @@ class GroupTable {
   uint64_t map_version_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t refreshes_ ABSL_GUARDED_BY(mu_) = 0;
   absl::flat_hash_map<PgId, GroupRowPtr> groups_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_map<PoolId, uint32_t> min_active_ ABSL_GUARDED_BY(mu_);
+  std::map<PoolId, v1::Pool> pools_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<ServerId, ServerLocation> servers_ ABSL_GUARDED_BY(mu_);
   std::set<PgId> wanted_ ABSL_GUARDED_BY(mu_);
   v1::Settings settings_ ABSL_GUARDED_BY(mu_);

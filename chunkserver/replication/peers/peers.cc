@@ -35,8 +35,9 @@ void ChannelPeers::CallAsync(ServerId to, v1::Method method,
 void ChannelPeers::CallBulkAsync(ServerId to, v1::Method method,
                                  const google::protobuf::MessageLite& request, Payload payload,
                                  Deadline deadline, Channel::Callback done) {
+  const bool fetches = method == v1::CHUNK_FETCH_BLOCKS || method == v1::CHUNK_READ_LAYER;
   const Result<std::shared_ptr<Channel>> channel =
-      Find(to, method == v1::CHUNK_FETCH_BLOCKS ? Traffic::kFetch : Traffic::kBulk);
+      Find(to, fetches ? Traffic::kFetch : Traffic::kBulk);
   if (!channel.has_value()) return done(Fail(channel.error()));
   (*channel)->CallAsync(method, request, std::move(payload), deadline, std::move(done));
 }

@@ -77,6 +77,12 @@ Result<BlockMap> MapLayers(ChunkStore& store, const v1::ChunkAddress& chunk,
   std::map<ChunkId, BlockMap> maps;
   for (const LayerRun& run : view.RunsOf(BlocksOf(0, chunk.chunk_size()))) {
     if (run.layer == nullptr) continue;
+    if (run.layer->groups) {
+      for (uint32_t block = run.blocks.first; block < run.blocks.end; ++block) {
+        shown[block] = with_zeros || !run.layer->presence->MayBeZeros(block);
+      }
+      continue;
+    }
     BlockMap& map = maps[run.layer->id];
     if (!map) {
       ASSIGN_OR_RETURN(map, MapChunk(store, run.layer->id, run.layer->file, with_zeros));
@@ -104,6 +110,18 @@ void AddOrigins(const LayerView& view, uint32_t chunk_size, v1::MapChunkResponse
     add(run.blocks.count() - truncated, run.layer, false);
     add(truncated, run.layer, true);
   }
+}
+
+v1::MapChunkResponse MakeMapResponse(const v1::MapChunkRequest& request, const LayerView& view,
+                                     const BlockMap& map) {
+  v1::MapChunkResponse response;
+  response.set_absent(!map.has_value());
+  if (request.wants_origins()) {
+    AddOrigins(view, request.chunk().chunk_size(), response);
+  } else if (map.has_value()) {
+    response.set_present(PackBits(*map));
+  }
+  return response;
 }
 
 }  // namespace
@@ -179,6 +197,13 @@ void BlockMapPath::FetchAppendNow(const MapCall& call, const ChunkGate& gate,
 
 void BlockMapPath::Map(const MapCall& call, const LayerAccess& access) {
   parts_.disk.throttle().NoteClient();
+  if (access.needs_fetch()) {
+    return foreign_.Fetch(call.request().chunk(), access, {},
+                          [this, call](const Result<LayerAccess>& fetched) {
+                            fetched ? Map(call, *fetched) : call.Fail(fetched.error());
+                          });
+  }
+  if (access.is_all_foreign()) return MapForeign(call, access);
   WhenServing(call, [=, this] { MapWhenClear(call, access, /*has_asked_members=*/false); });
 }
 
@@ -220,14 +245,21 @@ void BlockMapPath::MapNow(const MapCall& call, const LayerAccess& access, const 
                             MapWhenClear(call, access, /*has_asked_members=*/true);
                           });
   }
-  v1::MapChunkResponse response;
-  response.set_absent(!map->has_value());
-  if (wants_origins) {
-    AddOrigins(*view, chunk.chunk_size(), response);
-  } else if (map->has_value()) {
-    response.set_present(PackBits(**map));
-  }
-  call.Reply(response);
+  const Status placed = map->has_value() ? OkStatus() : parts_.eras.CheckNotMoved(access);
+  placed.ok() ? call.Reply(MakeMapResponse(call.request(), *view, *map)) : call.Fail(placed);
+}
+
+// It needs neither the group nor this disk's store.
+void BlockMapPath::MapForeign(const MapCall& call, const LayerAccess& access) {
+  const v1::MapChunkRequest& request = call.request();
+  const Result<LayerView> view =
+      LayerView::Of(access.fetched->layers, request.chunk().chunk_size());
+  const Result<BlockMap> map = MapLayers(parts_.disk.store(), request.chunk(), view,
+                                         request.with_zeros() || request.wants_origins());
+  Status allowed = parts_.table.CheckLease();
+  if (allowed.ok()) allowed = parts_.eras.CheckEra(access.era);
+  if (allowed.ok()) allowed = internal::StatusOf(map);
+  allowed.ok() ? call.Reply(MakeMapResponse(request, *view, *map)) : call.Fail(allowed);
 }
 
 }  // namespace cairn

@@ -4,6 +4,7 @@
 
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/read/foreign_layers.h"
 #include "rpc/dispatcher.h"
 
 namespace cairn {
@@ -13,8 +14,8 @@ using MapCall = Call<v1::MapChunkRequest, v1::MapChunkResponse>;
 // Thread-safe.
 class BlockMapPath {
  public:
-  BlockMapPath(const ReplicationParts& parts, BlockRepair& repair)
-      : parts_(parts), repair_(repair) {}
+  BlockMapPath(const ReplicationParts& parts, BlockRepair& repair, ForeignLayers& foreign)
+      : parts_(parts), repair_(repair), foreign_(foreign) {}
 
   // REQUIRES: the request has passed the checks of service/request_checks.h, and names the highest
   // layer.
@@ -30,10 +31,12 @@ class BlockMapPath {
   void MapWhenClear(const MapCall& call, const LayerAccess& access, bool has_asked_members);
   void MapNow(const MapCall& call, const LayerAccess& access, const ChunkGate& gate,
               bool has_asked_members);
+  void MapForeign(const MapCall& call, const LayerAccess& access);
   Result<Assignment> CheckPrimary(const MapCall& call) const;
 
   const ReplicationParts& parts_;
   BlockRepair& repair_;
+  ForeignLayers& foreign_;
 };
 
 }  // namespace cairn

@@ -27,6 +27,21 @@ uint64_t ShownBits(const LayerChunk& layer, uint32_t row) {
   return row < rows.size() ? rows[row] & BitsBefore(BlocksOf(0, layer.end).end, row) : 0;
 }
 
+// A truncation may have uncovered other blocks since the fetch.
+Result<ChunkRead> SliceFetched(const ForeignChunks& fetched, BlockRange run) {
+  for (const ForeignChunks::Blocks& blocks : fetched.blocks) {
+    if (run.first < blocks.range.first || run.end > blocks.range.end) continue;
+    const uint32_t skipped = run.first - blocks.range.first;
+    ChunkRead slice;
+    slice.data =
+        blocks.read.data.Slice(size_t{skipped} * kBlockSize, size_t{run.count()} * kBlockSize);
+    const auto crcs = std::span(blocks.read.crcs).subspan(skipped, run.count());
+    slice.crcs.assign(crcs.begin(), crcs.end());
+    return slice;
+  }
+  return Fail(ErrorCode::kUnavailable, "the chunk has changed while its lower layers were read");
+}
+
 std::optional<Result<ChunkRead>> ReadRun(ChunkStore& store, const LayerRun& run,
                                          LayerView::Wait wait) {
   const LayerChunk& layer = *run.layer;
@@ -52,6 +67,13 @@ std::optional<Result<ChunkRead>> ReadRun(ChunkStore& store, const LayerRun& run,
 }
 
 }  // namespace
+
+LayerChunk ChunkOfBase(const FrozenLayer& base, const v1::ChunkAddress& chunk) {
+  const uint32_t size = chunk.chunk_size();
+  const uint64_t start = uint64_t{chunk.index()} * size;
+  const auto end = static_cast<uint32_t>(std::min<uint64_t>(base.shown_bytes - start, size));
+  return {{base.id, chunk.index()}, {size, base.generation, base.cuts}, true, nullptr, end};
+}
 
 Status OutdatedLayer(const LayerChunk& layer) {
   return Status::Error(layer.is_frozen ? ErrorCode::kTokenRefused : ErrorCode::kStaleGeneration,
@@ -87,11 +109,8 @@ std::optional<Result<LayerView>> LayerView::Load(ChunkStore& store, const v1::Ch
       layer = {IdOf(chunk), FileOf(chunk), false, nullptr, size};
     } else {
       const FrozenLayer& base = (*access.bases)[depth - 1];
-      const uint64_t start = uint64_t{chunk.index()} * size;
-      if (base.shown_bytes <= start) break;
-      if (chunk.index() < base.first_chunk) continue;
-      const auto end = static_cast<uint32_t>(std::min<uint64_t>(base.shown_bytes - start, size));
-      layer = {{base.id, chunk.index()}, {size, base.generation, base.cuts}, true, nullptr, end};
+      if (!base.Counts(chunk)) continue;
+      layer = ChunkOfBase(base, chunk);
     }
     Result<ChunkPresencePtr> presence =
         wait == Wait::kNever ? store.GetPresence(layer.id) : store.LoadPresence(layer.id);
@@ -102,7 +121,19 @@ std::optional<Result<LayerView>> LayerView::Load(ChunkStore& store, const v1::Ch
       return Result<LayerView>(Fail(std::move(added)));
     }
   }
+  view.fetched_ = access.fetched;
+  if (view.fetched_ != nullptr) {
+    view.layers_.insert(view.layers_.end(), view.fetched_->layers.begin(),
+                        view.fetched_->layers.end());
+  }
   return Result<LayerView>(std::move(view));
+}
+
+Result<LayerView> LayerView::Of(std::vector<LayerChunk> layers, uint32_t chunk_size) {
+  LayerView view;
+  view.block_count_ = chunk_size / kBlockSize;
+  for (LayerChunk& layer : layers) RETURN_IF_ERROR(view.Add(std::move(layer)));
+  return view;
 }
 
 bool LayerView::AnyExists() const {
@@ -168,7 +199,7 @@ std::vector<BlockRange> LayerView::FindHoles(ChunkStore& store) const {
       }
     }
     for (const BlockRange run : PiecesOf(candidates, block_count_)) {
-      if (store.IsHole(layer->id, run.first, run.count())) holes.push_back(run);
+      if (layer->groups || store.IsHole(layer->id, run.first, run.count())) holes.push_back(run);
     }
   }
   return holes;
@@ -209,7 +240,8 @@ std::optional<FoundBlocks> LayerView::Read(ChunkStore& store, BlockRange range, 
       all.crcs.insert(all.crcs.end(), run.blocks.count(), zero_crc);
       continue;
     }
-    std::optional<Result<ChunkRead>> read = ReadRun(store, run, wait);
+    std::optional<Result<ChunkRead>> read =
+        run.layer->groups ? SliceFetched(*fetched_, run.blocks) : ReadRun(store, run, wait);
     if (!read.has_value()) return std::nullopt;
     if (!read->has_value() && ReplicationBugIs(ReplicationBug::kDamageFallsThrough)) {
       LayerView rest = *this;

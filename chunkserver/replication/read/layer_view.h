@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,6 +21,18 @@ struct LayerChunk {
   ChunkPresencePtr presence;
   // Nothing of it shows from this offset on, by a length or by a cut that it has missed.
   uint32_t end = 0;
+  // Set if it lies in other groups. Its `zero_rows` are then exact.
+  std::optional<ChunkGroups> groups = std::nullopt;
+};
+
+// What one request has fetched of its foreign layers.
+struct ForeignChunks {
+  std::vector<LayerChunk> layers;
+  struct Blocks {
+    BlockRange range;
+    ChunkRead read;  // What those layers show together.
+  };
+  std::vector<Blocks> blocks;
 };
 
 // Neighbouring blocks that come from one chunk.
@@ -50,6 +63,9 @@ class LayerView {
     return *Load(store, chunk, access, Wait::kForDisk);
   }
 
+  // For layers that all lie in other groups. It fails as Load() does.
+  static Result<LayerView> Of(std::vector<LayerChunk> layers, uint32_t chunk_size);
+
   // The highest comes first. Those that a length hides in the whole chunk are left out.
   const std::vector<LayerChunk>& layers() const { return layers_; }
   bool AnyExists() const;
@@ -70,8 +86,12 @@ class LayerView {
   Status Add(LayerChunk layer);
 
   std::vector<LayerChunk> layers_;
+  std::shared_ptr<const ForeignChunks> fetched_;
   uint32_t block_count_ = 0;
 };
+
+// Returns the chunk of a base, without its presence. REQUIRES: the base counts for the chunk.
+LayerChunk ChunkOfBase(const FrozenLayer& base, const v1::ChunkAddress& chunk);
 
 // Returns the error for a caller whose knowledge of this layer is outdated.
 Status OutdatedLayer(const LayerChunk& layer);

@@ -34,7 +34,9 @@ void ReplyWith(const ReadCall& call, ChunkRead read) {
 
 // Only the primary may take a chunk for absent (rules C8 and F4).
 bool HasEveryChunk(const Result<ChunkRead>& read, const std::optional<LayerView>& view) {
-  const auto exists = [](const LayerChunk& layer) { return layer.presence->exists; };
+  const auto exists = [](const LayerChunk& layer) {
+    return layer.presence->exists || layer.groups.has_value();
+  };
   return read.has_value() && !read->absent &&
          (!view || std::ranges::all_of(view->layers(), exists));
 }
@@ -80,6 +82,17 @@ void ReadPath::ReadWithoutLease(const Attempt& attempt) {
 
 void ReadPath::Read(const ReadCall& call, const LayerAccess& access) {
   parts_.disk.throttle().NoteClient();
+  if (access.is_all_foreign()) return foreign_reads_.Read(call, access);
+  if (access.needs_fetch()) {
+    const Result<Assignment> assignment = CheckActive(call);
+    if (!assignment && !MayReadWithoutLease(call)) return call.Fail(assignment.error());
+    return foreign_.Fetch(call.request().chunk(), access, {{RangeOf(call)}, /*is_read=*/true},
+                          [this, call, era = access.era](const Result<LayerAccess>& fetched) {
+                            if (fetched) return Read(call, *fetched);
+                            const Status current = parts_.eras.CheckEra(era);
+                            call.Fail(current.ok() ? fetched.error() : current);
+                          });
+  }
   if (MayReadWithoutLease(call)) return ReadWithoutLease({call, access});
   const Result<Assignment> assignment = CheckActive(call);
   if (!assignment.has_value()) return call.Fail(assignment.error());
@@ -162,6 +175,8 @@ void ReadPath::OnRead(const Attempt& attempt, Finding finding) {
     if (read.error().code() != ErrorCode::kDiskFailed) return call.Fail(read.error());
     return call.Fail(Status::Error(ErrorCode::kUnavailable, "{}", read.error().message()));
   }
+  const Status placed = read->absent ? parts_.eras.CheckNotMoved(attempt.access) : OkStatus();
+  if (!placed.ok()) return call.Fail(placed);
   const bool is_hole =
       !call.request().must_exist() || ReplicationBugIs(ReplicationBug::kMissingIsHole);
   if (read->absent && !is_hole) return Repair(attempt, std::nullopt);

@@ -8,6 +8,7 @@
 
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/read/foreign_read_path.h"
 #include "chunkserver/replication/read/layer_view.h"
 
 namespace cairn {
@@ -17,7 +18,8 @@ using ReadCall = Call<v1::ReadChunkRequest, v1::ReadChunkResponse>;
 // Thread-safe.
 class ReadPath {
  public:
-  ReadPath(const ReplicationParts& parts, BlockRepair& repair) : parts_(parts), repair_(repair) {}
+  ReadPath(const ReplicationParts& parts, BlockRepair& repair, ForeignLayers& foreign)
+      : parts_(parts), repair_(repair), foreign_(foreign), foreign_reads_(parts, foreign) {}
 
   // REQUIRES: the request has passed the checks of service/request_checks.h, and names the highest
   // layer.
@@ -55,6 +57,8 @@ class ReadPath {
 
   const ReplicationParts& parts_;
   BlockRepair& repair_;
+  ForeignLayers& foreign_;
+  ForeignReadPath foreign_reads_;
   std::atomic<bool> repairs_replica_{false};  // Nobody waits for that, so one at a time will do.
 };
 

@@ -104,7 +104,9 @@ bool Peering::IsPatient(bool has_witness) {
 Result<bool> Peering::Equalize(ChunkCollector& collector, ListScope scope) {
   // What only one member has comes here first, so that all of them get it.
   RETURN_IF_ERROR(Collect(collector, scope));
-  RETURN_IF_ERROR(repair_.HealSuspects(*row_, limits_.patience));
+  // Decoding needs the other groups of the set, which may be peering too. It follows in the
+  // background.
+  if (!row_->holds_parts) RETURN_IF_ERROR(repair_.HealSuspects(*row_, limits_.patience));
   bool equal = true;
   for (RemoteMember& replica : replicas_) {
     MemberComparer comparer(parts_, repair_, replica);

@@ -17,7 +17,7 @@ void RecoveryScheduler::GroupChanged(PlacementGroup& group) {
 }
 
 void RecoveryScheduler::Schedule(PlacementGroup& group, Duration delay) {
-  if (group.IsServing()) {
+  if (group.IsServing() || parts_.table.Current(group.id()).row->IsRebuilding()) {
     parts_.workers.background.RunAfter(delay, [this, &group] { Run(group, Pool::kBackground); });
   } else {
     parts_.workers.peering.RunAfter(delay, [this, &group] { Run(group, Pool::kPeering); });
@@ -39,11 +39,28 @@ Status RecoveryScheduler::Work(PlacementGroup& group, Pool pool) {
   const Assignment assignment = parts_.table.Current(group.id());
   if (assignment.role != OwnRole::kPrimary) return OkStatus();
   RETURN_IF_ERROR(parts_.table.CheckLease());
+  if (assignment.row->IsRebuilding() && pool == Pool::kBackground) {
+    return RebuildParts(group, assignment.row);
+  }
   const bool serving = group.IsServing();
   if (serving && pool == Pool::kBackground) return BackfillOneMember(assignment);
-  if (!serving && pool == Pool::kPeering) RETURN_IF_ERROR(BringIntoService(group, assignment.row));
+  if (!serving && pool == Pool::kPeering && !assignment.row->IsRebuilding()) {
+    RETURN_IF_ERROR(BringIntoService(group, assignment.row));
+  }
   group.RequestRecovery();  // What comes next belongs to the other pool.
   return OkStatus();
+}
+
+// It takes as long as a backfill, so it must not occupy a thread for peering.
+Status RecoveryScheduler::RebuildParts(PlacementGroup& group, const GroupRowPtr& row) {
+  if (group.phase() != GroupPhase::kActivating) {
+    if (!group.barrier().WaitForOlder(row->epoch)) {
+      return {ErrorCode::kBusy, "operations from an older epoch are still in progress"};
+    }
+    RETURN_IF_ERROR(repair_.part_repair().Rebuild(*row));
+    group.FinishPeering(row->epoch, 0);
+  }
+  return parts_.reports.ActivateGroup(row->id, row->epoch, {});
 }
 
 Status RecoveryScheduler::BringIntoService(PlacementGroup& group, const GroupRowPtr& row) {

@@ -34,6 +34,7 @@ class RecoveryScheduler {
   void Schedule(PlacementGroup& group, Duration delay);
   void Run(PlacementGroup& group, Pool pool);
   Status Work(PlacementGroup& group, Pool pool);
+  Status RebuildParts(PlacementGroup& group, const GroupRowPtr& row);
   Status BringIntoService(PlacementGroup& group, const GroupRowPtr& row);
   Status BackfillOneMember(const Assignment& assignment);
 

@@ -6,6 +6,7 @@
 namespace cairn {
 
 void EraSync::Hear(const v1::HeartbeatResponse& answer) {
+  parts_.eras.TakeMoveEra(answer.move_era());
   parts_.eras.Take(answer.era());
   if (synced_ > answer.era()) synced_ = 0;  // The cluster was restored.
   const uint64_t era = answer.sync_era();

@@ -51,6 +51,7 @@ struct FoldPath::Operation {
 };
 
 void FoldPath::Fold(const FoldCall& call) {
+  if (call.request().has_move()) return moves_.Move(call);
   NextChunk(std::make_shared<Operation>(call));
 }
 
@@ -83,6 +84,9 @@ void FoldPath::NextChunk(const OperationPtr& operation) {
 
 Status FoldPath::Count(Operation& operation) {
   const FoldOrder& fold = operation.fold();
+  if (fold.has_layout()) {
+    return moves_.Count(fold, operation.call.request().prune(), operation.response);
+  }
   ASSIGN_OR_RETURN(const Assignment assignment, CheckPrimary(fold.chunk()));
   v1::FoldChunksResponse& sums = operation.response;
   v1::FoldChunksResponse::Count& count = *sums.add_counts();

@@ -10,20 +10,24 @@
 #include "chunkserver/replication/read/layer_view.h"
 #include "chunkserver/replication/read/read_path.h"
 #include "chunkserver/replication/write/fold_plan.h"
+#include "chunkserver/replication/write/move_path.h"
 #include "chunkserver/replication/write/sync_path.h"
 #include "chunkserver/replication/write/write_path.h"
 
 namespace cairn {
-
-using FoldCall = Call<v1::FoldChunksRequest, v1::FoldChunksResponse>;
 
 // Each write of a fold stores what the upper layer shows there anyway. So a fold may stop at any
 // point, be repeated, and run beside a repetition of itself. Thread-safe.
 class FoldPath {
  public:
   FoldPath(const ReplicationParts& parts, BlockRepair& repair, ReadPath& reads, WritePath& writes,
-           SyncPath& syncs)
-      : parts_(parts), repair_(repair), reads_(reads), writes_(writes), syncs_(syncs) {}
+           SyncPath& syncs, MovePath& moves)
+      : parts_(parts),
+        repair_(repair),
+        reads_(reads),
+        writes_(writes),
+        syncs_(syncs),
+        moves_(moves) {}
 
   // REQUIRES: the request has passed the checks of service/request_checks.h.
   void Fold(const FoldCall& call);
@@ -51,6 +55,7 @@ class FoldPath {
   ReadPath& reads_;
   WritePath& writes_;
   SyncPath& syncs_;
+  MovePath& moves_;
 };
 
 }  // namespace cairn

@@ -52,8 +52,33 @@ void FailForMissingChunk(const WriteCall& call, const Status& cause) {
 void WritePath::Write(const WriteCall& call, const LayerAccess& access) {
   parts_.disk.throttle().NoteClient();
   parts_.peer_health.writer_rates().NoteWrite(call.request(), SystemClock().Now());
-  if (!call.request().has_copy()) return Begin({call, access});
-  FetchCopied(parts_, call, [this, access](const WriteCall& fetched) { Begin({fetched, access}); });
+  if (!call.request().has_copy()) return FetchForeign(call, access);
+  FetchCopied(parts_, call,
+              [this, access](const WriteCall& fetched) { FetchForeign(fetched, access); });
+}
+
+// A block that the write covers in part may have to be completed from a foreign layer.
+void WritePath::FetchForeign(const WriteCall& call, const LayerAccess& access) {
+  if (!access.needs_fetch()) return Begin({call, access});
+  const BlockRange range = RangeOf(call);
+  const bool has_head = call.request().offset() % kBlockSize != 0;
+  const bool has_tail = (call.request().offset() + call.payload().size()) % kBlockSize != 0;
+  ForeignLayers::Need need;
+  if (has_head) need.blocks.push_back({range.first, range.first + 1});
+  if (has_tail && !(has_head && range.count() == 1))
+    need.blocks.push_back({range.end - 1, range.end});
+  foreign_.Fetch(call.request().chunk(), access, std::move(need),
+                 [this, call, era = access.era](const Result<LayerAccess>& fetched) {
+                   if (fetched) return Begin({call, *fetched});
+                   const Status current = parts_.eras.CheckEra(era);
+                   call.Fail(current.ok() ? fetched.error() : current);
+                 });
+}
+
+void WritePath::WriteForMove(const WriteCall& call, uint64_t era) {
+  Attempt attempt{call, {}};
+  attempt.access.era = era;
+  Begin(std::move(attempt));
 }
 
 void WritePath::WriteForFold(const WriteCall& call, uint64_t era) {

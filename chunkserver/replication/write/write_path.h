@@ -5,6 +5,7 @@
 #include "chunkserver/replication/group/pending_write.h"
 #include "chunkserver/replication/integrity/block_repair.h"
 #include "chunkserver/replication/parts.h"
+#include "chunkserver/replication/read/foreign_layers.h"
 #include "chunkserver/replication/write/write_admission.h"
 #include "chunkserver/replication/write/write_forwarder.h"
 
@@ -13,14 +14,21 @@ namespace cairn {
 // Thread-safe.
 class WritePath {
  public:
-  WritePath(const ReplicationParts& parts, BlockRepair& repair, WriteForwarder& forwarder)
-      : parts_(parts), repair_(repair), forwarder_(forwarder), admission_(parts) {}
+  WritePath(const ReplicationParts& parts, BlockRepair& repair, WriteForwarder& forwarder,
+            ForeignLayers& foreign)
+      : parts_(parts),
+        repair_(repair),
+        forwarder_(forwarder),
+        foreign_(foreign),
+        admission_(parts) {}
 
   // REQUIRES: the request has passed the checks of service/request_checks.h, and names the top. The
   // call holds a ticket of the era of `access`.
   void Write(const WriteCall& call, const LayerAccess& access = {});
   // The same for a write that may take room from the reserve. The caller has looked at the room.
   void WriteForFold(const WriteCall& call, uint64_t era);
+  // The same for a write that is admitted like a client's, but does not throttle copies.
+  void WriteForMove(const WriteCall& call, uint64_t era);
 
   // Tests lower this before the first write, so that theirs go along chains.
   void set_min_bulk_bytes(size_t bytes) { min_bulk_bytes_ = bytes; }
@@ -35,6 +43,7 @@ class WritePath {
     bool has_asked_members = false;
   };
 
+  void FetchForeign(const WriteCall& call, const LayerAccess& access);
   void Begin(Attempt attempt);
   void OrderAgain(Attempt attempt);
   void Turn(const Attempt& attempt);
@@ -56,6 +65,7 @@ class WritePath {
   const ReplicationParts& parts_;
   BlockRepair& repair_;
   WriteForwarder& forwarder_;
+  ForeignLayers& foreign_;
   WriteAdmission admission_;
   // Below this, a further hop costs more time than sending the bytes twice.
   size_t min_bulk_bytes_ = 32u << 10;

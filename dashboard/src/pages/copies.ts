@@ -7,6 +7,8 @@ import {bytes, counted} from '../format';
 import {manualLink} from '../links';
 import {badge, Pager, table, type Tone} from '../widgets';
 
+import {poolsCard} from './pools';
+
 const pager = new Pager();
 
 export function toneOfCopies({wanted, present}: RedundancyCell): Tone {
@@ -72,5 +74,6 @@ export function copiesPage(led: LedOverview) {
       </p>
       ${matrix(led.redundancy)}
     </section>
+    ${poolsCard(led.layout)}
     ${onlyCopies(led)}`;
 }

@@ -10,6 +10,7 @@
 #include "health/item.h"
 #include "metaserver/api/admin/cluster_birth.h"
 #include "metaserver/api/admin/handlers.h"
+#include "metaserver/api/admin/move_admin.h"
 #include "metaserver/api/admin/pool_admin.h"
 #include "metaserver/leader/snapshots/mirror_status.h"
 #include "metaserver/reports/health/disk_status.h"
@@ -18,6 +19,7 @@
 #include "metaserver/reports/health/room_census.h"
 #include "metaserver/reports/health/schedule_health.h"
 #include "metaserver/reports/health/task_health.h"
+#include "metaserver/reports/overview/layout_status.h"
 #include "metaserver/reports/search/file_census.h"
 #include "metaserver/reports/search/lock_listing.h"
 #include "metaserver/reports/search/where.h"
@@ -210,6 +212,7 @@ Result<v1::GetHealthResponse> DescribeHealth(const AdminServiceParts& parts) {
   add(DiagnoseCluster(*map, servers, shape));
   if (parts.census != nullptr) parts.census->Fill(map, servers, response);
   add(DiagnoseLostWrites(*parts.state->View(), parts.clock->WallNow()));
+  if (parts.moves != nullptr) add(DiagnoseMoves(parts.moves->report()));
   add(JudgeQuotas(parts));
   add(DiagnoseMirrors(SurveyMirrors(*parts.state->View(), parts.state->Now())));
   if (parts.schedule_troubles)

@@ -24,6 +24,7 @@
 namespace cairn {
 
 class FileCensus;
+class MoveAdmin;
 class RoomCensus;
 class TaskScheduler;
 
@@ -50,6 +51,7 @@ struct AdminServiceParts {
   std::function<std::string()> trash_trouble = nullptr;  // See TrashPurger::FindTrouble().
   const HeldSpace* held_space = nullptr;
   const TaskScheduler* tasks = nullptr;
+  const MoveAdmin* moves = nullptr;
 };
 
 void RegisterAdminService(Dispatcher& dispatcher, AdminServiceParts parts);

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "cairn/v1/methods.pb.h"
+#include "metaserver/machine/layers/layer_steps.h"
 #include "metaserver/reports/fsck/files_in_range.h"
 
 namespace cairn {
@@ -11,6 +12,14 @@ namespace {
 constexpr int kMostChunksLookedUp = 1000;
 
 }  // namespace
+
+// Returns the present era if a move has yet to store the chunk, and otherwise 0.
+Result<uint64_t> FindEraOfMove(const ReadView& view, InodeId layer, uint32_t index) {
+  ASSIGN_OR_RETURN(const LayerPlan plan, PlanLayerStep(view, layer));
+  if (plan.step.kind() != v1::LayerCommand::END_MOVE || index < plan.layer.end_chunk()) return 0;
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(view));
+  return state.books().era();
+}
 
 Result<v1::LookUpChunksResponse> LookUpChunks(const ReadView& view,
                                               const v1::LookUpChunksRequest& request) {
@@ -27,11 +36,14 @@ Result<v1::LookUpChunksResponse> LookUpChunks(const ReadView& view,
     const auto file = files.find(InodeId(chunk.inode()));
     if (file == files.end() || file->second.need == ChunkNeed::kNobody) continue;
     use.set_file_exists(true);
-    const bool must_exist = RunsHold(file->second.runs, chunk.index());
-    use.set_listed(must_exist || RunsHold(file->second.shared_runs, chunk.index()));
+    const uint32_t index = file->second.ChunkOf(chunk.index());
+    const bool must_exist = RunsHold(file->second.runs, index);
+    use.set_listed(must_exist || RunsHold(file->second.shared_runs, index));
     use.set_unlinked(!IsLastingNeed(file->second.need));
     use.set_generation(file->second.generation);
     use.set_may_lie_below(use.listed() && !must_exist);
+    if (file->second.need != ChunkNeed::kFolding) continue;
+    use.set_move_era(FindEraOfMove(view, file->first, index).value_or(0));
   }
   return response;
 }

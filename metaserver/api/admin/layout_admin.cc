@@ -8,7 +8,9 @@
 #include "common/logging.h"
 #include "metaserver/leader/disks/cluster_shape.h"
 #include "metaserver/machine/apply/command_table.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/layout_checks.h"
+#include "metaserver/placement/layout_pools.h"
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/reports/search/where.h"
 #include "metaserver/runtime/map_pages.h"
@@ -33,29 +35,42 @@ Status CheckNewPool(uint32_t copies, const MapSnapshot& map, const ServerRegistr
                          in_service);
   }
   const bool has_groups = std::ranges::any_of(map.pools, [&](const auto& entry) {
-    return entry.second.copies() == copies && entry.second.group_count() > 0;
+    return entry.second.copies() == copies && !entry.second.has_code() &&
+           entry.second.group_count() > 0;
   });
   if (copies == 0 || has_groups) return OkStatus();
   return CheckRoomForGroups(map, GroupCountFor(copies, in_service), copies);
 }
 
-// What the request leaves out stays as in the directory's present pool.
-Status CheckClass(const AdminContext& parts, const v1::SetLayoutRequest& request,
-                  const MapSnapshot& map, const ReadView& view, InodeId directory) {
-  if (request.copies() == 0 && !request.has_disk_class()) return OkStatus();
-  RETURN_IF_ERROR(CheckPoolClass(request.disk_class()));
-  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, directory));
-  const v1::Pool* now = record ? map.FindPool(PoolOf(record->layout_policy())) : nullptr;
-  if (now == nullptr) return OkStatus();  // The command reports what is missing.
-  v1::Pool wanted = *now;
-  if (request.copies() != 0) wanted.set_copies(request.copies());
-  if (request.has_disk_class()) SetClassOf(wanted, request.disk_class());
-  const bool is_same = wanted.copies() == now->copies() && wanted.disk_class() == now->disk_class();
-  if (is_same || !wanted.has_disk_class()) return OkStatus();
-  ClusterShape disks;
-  for (const auto& [id, row] : map.servers)
-    disks.targets.Put(id, LookAtTarget(map, *parts.registry, row, WallTime()));
-  return CheckClassOfLayout(disks, wanted, request.less_safe());
+// What the request leaves out stays as in the directory's present pools. This also chooses the
+// code.
+Status CheckPools(const AdminContext& parts, const v1::SetLayoutRequest& request,
+                  const MapSnapshot& map, const ReadView& view, v1::SetLayoutCommand& set) {
+  if (set.inherit()) return OkStatus();
+  RETURN_IF_ERROR(CheckPoolClass(set.disk_class()));
+  RETURN_IF_ERROR(CheckPoolClass(set.later().disk_class()));
+  ASSIGN_OR_RETURN(const auto record, FindInodeRow(view, InodeId(set.inode())));
+  const v1::Pool* writes = record ? map.FindPool(PoolOf(record->layout_policy())) : nullptr;
+  if (writes == nullptr) return OkStatus();  // The command reports what is missing.
+  const v1::LayoutPolicy& policy = record->layout_policy();
+  LayoutPools now{*writes, std::nullopt};
+  if (map.pools.contains(PoolId(policy.later_pool())))
+    now.later = map.pools.at(PoolId(policy.later_pool()));
+  const uint32_t chunk_size =
+      set.chunk_size() != 0 ? set.chunk_size() : ChunkSizeOf(policy, *writes);
+  const ClusterShape disks = LookAtDisks(map, *parts.registry);
+  if (request.chooses_code()) {
+    v1::ErasureCode& code = *set.mutable_later()->mutable_code() = ChooseCode(disks, "", 0);
+    ASSIGN_OR_RETURN(const LayoutPools narrow, ChangeLayoutPools(now, set, chunk_size));
+    code = ChooseCode(disks, narrow.later.value_or(narrow.writes).disk_class(), chunk_size);
+  }
+  ASSIGN_OR_RETURN(const LayoutPools wanted, ChangeLayoutPools(now, set, chunk_size));
+  if (!IsSameKindOfPool(wanted.writes, now.writes) && wanted.writes.has_disk_class()) {
+    RETURN_IF_ERROR(CheckClassOfLayout(disks, wanted.writes, request.less_safe()));
+  }
+  if (!wanted.later || (now.later && IsSameKindOfPool(*wanted.later, *now.later)))
+    return OkStatus();
+  return CheckLaterPool(disks, wanted.writes, *wanted.later, request.less_safe());
 }
 
 Result<v1::Command> MakeCommand(const AdminContext& parts, const v1::SetLayoutRequest& request) {
@@ -67,7 +82,6 @@ Result<v1::Command> MakeCommand(const AdminContext& parts, const v1::SetLayoutRe
   const std::unique_ptr<ReadView> view = parts.state->View();
   ASSIGN_OR_RETURN(const InodeId inode,
                    FindInode(*view, InodeId(request.inode()), request.path()));
-  RETURN_IF_ERROR(CheckClass(parts, request, *map, *view, inode));
   v1::Command command;
   v1::SetLayoutCommand& set = *command.mutable_set_layout();
   set.set_inode(inode.value);
@@ -75,6 +89,8 @@ Result<v1::Command> MakeCommand(const AdminContext& parts, const v1::SetLayoutRe
   set.set_chunk_size(request.chunk_size());
   set.set_inherit(request.inherit());
   if (request.has_disk_class()) set.set_disk_class(request.disk_class());
+  if (request.has_later()) *set.mutable_later() = request.later();
+  RETURN_IF_ERROR(CheckPools(parts, request, *map, *view, set));
   return command;
 }
 

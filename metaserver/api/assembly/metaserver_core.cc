@@ -70,6 +70,12 @@ std::function<uint64_t()> MetaserverCore::MakeFenceQuery() {
   };
 }
 
+// The mounts that read inline journals are those that follow moves.
+MoveParts MetaserverCore::MakeMoveParts() {
+  const auto has_older_mounts = [this] { return !sessions.AllReadInlineJournals(); };
+  return {state, maps, registry, eras, merge, resources, has_older_mounts, tasks};
+}
+
 TrashPurger::Parts MetaserverCore::MakeTrashParts() {
   const auto shortage = [this] {
     const auto map = maps.Get();

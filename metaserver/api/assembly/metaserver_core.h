@@ -5,6 +5,7 @@
 #include <functional>
 #include <vector>
 
+#include "metaserver/api/admin/move_admin.h"
 #include "metaserver/api/metadata/cluster_resources.h"
 #include "metaserver/api/metadata/metadata_service.h"
 #include "metaserver/leader/access/token_issuer.h"
@@ -17,6 +18,7 @@
 #include "metaserver/leader/disks/repair_watch.h"
 #include "metaserver/leader/expiry/append_recovery.h"
 #include "metaserver/leader/expiry/session_ticker.h"
+#include "metaserver/leader/moves/move_starter.h"
 #include "metaserver/leader/reclaim/layer_collector.h"
 #include "metaserver/leader/reclaim/reaper.h"
 #include "metaserver/leader/retained/retained_space.h"
@@ -76,12 +78,18 @@ class MetaserverCore : public CoreParts {
 
   AccountingTask accounting{state, tasks};
   Reaper reaper{state, maps, registry, remover, tasks};
+  LayerMover mover{MakeMoveParts()};
+  MoveStarter move_starter{MakeMoveParts(),
+                           std::bind_front(&ColdFiles::ProposeQuietly, &snapshots.cold_files()),
+                           mover, resources.load_limit()};
+  MoveAdmin move_admin{MakeMoveParts(), mover, resources.load_limit()};
   LayerCollector collector{{state,
                             {maps, registry, remover},
                             eras,
                             merge,
                             std::bind_front(&ColdFiles::ProposeQuietly, &snapshots.cold_files()),
-                            tasks}};
+                            tasks,
+                            &mover}};
   RetainedSpace retained{
       {state, maps, merge, clock}, eras, snapshots.held_space(), registry, tasks};
   TrashPurger trash{MakeTrashParts(), tasks};
@@ -98,6 +106,7 @@ class MetaserverCore : public CoreParts {
   void ObserveState();
   Membership::Reach MakeProbe();
   std::function<uint64_t()> MakeFenceQuery();
+  MoveParts MakeMoveParts();
   TrashPurger::Parts MakeTrashParts();
   std::vector<v1::HealthItem> FindEventConditions();
 };

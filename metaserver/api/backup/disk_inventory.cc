@@ -28,9 +28,12 @@ Result<Response> CallDiskAndWait(const v1::ServerRecord& disk, const Start& star
 }  // namespace
 
 DiskInventory::DiskInventory(ChunkInspector& inspector,
-                             const std::map<ServerId, v1::ServerRecord>& disks)
+                             const std::map<ServerId, v1::ServerRecord>& disks, ChunkId after)
     : inspector_(inspector) {
-  for (const auto& [id, disk] : disks) cursors_[id].disk = disk;
+  for (const auto& [id, disk] : disks) {
+    cursors_[id].disk = disk;
+    cursors_[id].last = after;
+  }
 }
 
 Status DiskInventory::FetchPage(Cursor& cursor) {
@@ -44,6 +47,7 @@ Status DiskInventory::FetchPage(Cursor& cursor) {
   };
   ASSIGN_OR_RETURN(cursor.page, CallDiskAndWait<v1::ListStoredResponse>(cursor.disk, list));
   cursor.next = 0;
+  pools_.insert(pools_.end(), cursor.page.pools().begin(), cursor.page.pools().end());
   bool valid = cursor.page.end() || !cursor.page.chunks().empty();
   for (const v1::StoredChunk& chunk : cursor.page.chunks()) {
     valid = valid && chunk.has_summary() && IdOfStored(chunk) > cursor.last;

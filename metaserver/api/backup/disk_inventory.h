@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <vector>
 
 #include "metaserver/api/backup/restore_plan.h"
 #include "metaserver/reports/fsck/chunk_inspector.h"
@@ -12,7 +13,11 @@ namespace cairn {
 class DiskInventory {
  public:
   // `inspector` must outlive it.
-  DiskInventory(ChunkInspector& inspector, const std::map<ServerId, v1::ServerRecord>& disks);
+  DiskInventory(ChunkInspector& inspector, const std::map<ServerId, v1::ServerRecord>& disks,
+                ChunkId after = {});
+
+  // The pools that disks have saved. They send them if `after` is the last chunk of a number.
+  const std::vector<v1::Pool>& pools() const { return pools_; }
 
   // All copies of the next chunk; none at the end.
   Result<ChunkCopies> FetchNext();
@@ -29,6 +34,7 @@ class DiskInventory {
 
   ChunkInspector& inspector_;
   std::map<ServerId, Cursor> cursors_;
+  std::vector<v1::Pool> pools_;
 };
 
 }  // namespace cairn

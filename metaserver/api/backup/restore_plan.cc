@@ -142,6 +142,7 @@ v1::PlacementGroup PlanRestoredGroup(const v1::PlacementGroup& saved, const Grou
   group.set_pool(saved.pool());
   group.set_lost(saved.lost());
   group.set_is_retired(saved.is_retired());
+  group.set_holds_parts(saved.holds_parts());
   group.set_activated_epoch(std::max(saved.epoch(), tally.last_epoch) + 1);
   group.set_epoch(group.activated_epoch() + 1);
   if (saved.lost()) return group;

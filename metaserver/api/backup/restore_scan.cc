@@ -5,8 +5,12 @@
 #include <vector>
 
 #include "metaserver/leader/retained/layer_holders.h"
+#include "metaserver/machine/layers/move_wishes.h"
+#include "metaserver/machine/layers/moved_layers.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/reports/search/file_paths.h"
 #include "metaserver/runtime/outcome.h"
+#include "namespace/rows/scan_rows.h"
 
 namespace cairn {
 namespace {
@@ -76,18 +80,72 @@ Status RestoreScan::Begin() {
   RETURN_IF_ERROR(FindDisks());
   if (request_.confirm() && !page_.end()) RETURN_IF_ERROR(BeginConfirm());
   if (page_.end()) return OkStatus();
+  search_ = std::make_unique<MovedLayerSearch>(*parts_.inspector, disks_, map_->pools);
+  return SearchMovedLayers();
+}
+
+std::shared_ptr<const ReadView> RestoreScan::View() const {
+  if (changed_rows_ != nullptr) return changed_rows_;
+  return parts_.state->View();
+}
+
+Status RestoreScan::SearchMovedLayers() {
+  RETURN_IF_ERROR(search_->Step(*View()));
+  if (!search_->is_done()) return OkStatus();
+  RETURN_IF_ERROR(AdoptMovedLayers());
+  search_ = nullptr;
   inventory_ = std::make_unique<DiskInventory>(*parts_.inspector, disks_);
   ASSIGN_OR_RETURN(copies_, inventory_->FetchNext());
   return OkStatus();
 }
 
+Status RestoreScan::AdoptInMemory(const std::vector<v1::RestoreCommand>& commands) {
+  stored_rows_ = parts_.state->View();
+  ASSIGN_OR_RETURN(MetadataTransaction txn, MetadataTransaction::Begin(*stored_rows_));
+  changed_rows_ = std::make_shared<MetadataTransaction>(std::move(txn));
+  for (const v1::RestoreCommand& command : commands) {
+    for (const v1::Pool& pool : command.reconcile().pools())
+      RETURN_IF_ERROR(AdoptPool(pool, *changed_rows_));
+    for (const auto& moved : command.reconcile().moved()) {
+      RETURN_IF_ERROR(cairn::AdoptMovedLayers(moved, *changed_rows_));
+    }
+  }
+  return OkStatus();
+}
+
+Status RestoreScan::AdoptMovedLayers() {
+  ASSIGN_OR_RETURN(const std::vector<v1::RestoreCommand> commands, search_->Plan(*View()));
+  if (commands.empty()) return OkStatus();
+  for (const v1::RestoreCommand& command : commands) {
+    if (request_.confirm()) RETURN_IF_ERROR(Propose(command));
+    for (const auto& moved : command.reconcile().moved()) {
+      for (const auto& layer : moved.layers()) adopted_.emplace(layer.id());
+    }
+  }
+  if (!request_.confirm()) RETURN_IF_ERROR(AdoptInMemory(commands));
+  const auto map = std::make_shared<MapSnapshot>(*map_);
+  RETURN_IF_ERROR(VisitRows<v1::Pool>(
+      *View(), schema::kPoolPrefix,
+      [&](auto, const v1::Pool& pool) { map->pools[PoolId(pool.id())] = pool; }));
+  RETURN_IF_ERROR(VisitRows<v1::PlacementGroup>(*View(), schema::kGroupPrefix,
+                                                [&](auto, const v1::PlacementGroup& group) {
+                                                  if (!map->groups.contains(PgId(group.id())))
+                                                    map->PutGroup(group);
+                                                }));
+  map_ = map;
+  return OkStatus();
+}
+
 Status RestoreScan::Step() {
+  if (search_ != nullptr) return SearchMovedLayers();
   if (!unreported_.empty()) return ReportNextHolder();
   if (next_layer_ == layers_.size() && next_number_) {
     layers_.clear();
     next_layer_ = 0;
-    ASSIGN_OR_RETURN(next_number_,
-                     RestoredLayer::Load(*parts_.state->View(), *next_number_, layers_));
+    ASSIGN_OR_RETURN(next_number_, RestoredLayer::Load(*View(), *next_number_, layers_));
+    for (RestoredLayer& each : layers_) {
+      if (adopted_.contains(each.number())) each.NoteAdopted();
+    }
   }
   RestoredLayer* layer = next_layer_ < layers_.size() ? &layers_[next_layer_] : nullptr;
   if (layer == nullptr && copies_.empty()) {
@@ -111,7 +169,7 @@ Status RestoreScan::Step() {
 
 void RestoreScan::NoteNumbers() {
   for (const auto& [disk, copy] : copies_) {
-    finish_.set_last_inode(std::max(finish_.last_inode(), copy.inode()));
+    finish_.set_last_inode(std::max(finish_.last_inode(), OriginOf(InodeId(copy.inode())).value));
     finish_.set_last_session(std::max(finish_.last_session(), copy.summary().last_session()));
     finish_.set_last_group(std::max(finish_.last_group(), copy.group()));
     uint64_t& epoch = tallies_[PgId(copy.group())].last_epoch;
@@ -132,7 +190,7 @@ Status RestoreScan::CompareWithLayer(RestoredLayer& layer) {
   const v1::PlacementGroup* group = map_->FindGroup(id);
   if (group != nullptr && group->lost()) return OkStatus();  // It stays lost, and is missing.
   ASSIGN_OR_RETURN(const ChunkVerdict verdict,
-                   layer.Judge(*parts_.state->View(), group, copies_, map_->restore.rebuild()));
+                   layer.Judge(*View(), group, copies_, map_->restore.rebuild()));
   tallies_[id].Add(verdict.keepers);
   for (const auto& [disk, copy] : copies_) {
     if (verdict.keepers.contains(disk)) continue;
@@ -148,7 +206,7 @@ Status RestoreScan::FinishLayer(RestoredLayer& layer) {
   const std::optional<v1::RestoredFile> result = layer.Finish(folded_, cuts_);
   if (!result) return OkStatus();
   ASSIGN_OR_RETURN(const std::vector<LayerUser> holders,
-                   FindLayerHolders(*parts_.state->View(), layer.number(), SIZE_MAX));
+                   FindLayerHolders(*View(), layer.number(), SIZE_MAX));
   if (holders.empty()) *page_.add_affected_files() = *result;
   for (const LayerUser& holder : holders) {
     if (holder.kind == LayerUser::Kind::kFile && layer.is_frozen())
@@ -167,7 +225,7 @@ Status RestoreScan::ReportNextHolder() {
     file.set_inode(holder.id.value);
     file.set_path(path);
   };
-  const std::unique_ptr<ReadView> view = parts_.state->View();
+  const std::shared_ptr<const ReadView> view = View();
   const bool is_live = holder.kind == LayerUser::Kind::kFile;
   add(is_live ? "" : PathOfHolder(*view, holder));
   if (!is_live) return OkStatus();
@@ -182,7 +240,7 @@ void RestoreScan::NameFiles() {
   for (const auto& file : page_.affected_files()) {
     if (file.path().empty()) inodes.emplace(file.inode());
   }
-  const auto paths = FindPaths(*parts_.state->View(), inodes, kRestoreNamesSearched);
+  const auto paths = FindPaths(*View(), inodes, kRestoreNamesSearched);
   for (auto& file : *page_.mutable_affected_files()) {
     if (file.path().empty()) file.set_path(paths.at(InodeId(file.inode())));
   }
@@ -211,8 +269,17 @@ Status RestoreScan::Finish() {
     RETURN_IF_ERROR(Propose(std::exchange(step, {})));
   }
   for (const auto& [id, group] : map_->groups) {
-    *step.mutable_reconcile()->add_groups() =
+    v1::PlacementGroup& restored = *step.mutable_reconcile()->add_groups() =
         PlanRestoredGroup(group, tallies_[id], map_->CopiesOf(group), disks);
+    // A group that lacks parts decodes them, if enough others of its set have more.
+    uint32_t fuller = 0;
+    for (const v1::PlacementGroup* other : SiblingsOf(map_->pools, map_->groups, group)) {
+      fuller += tallies_[PgId(other->id())].chunks > tallies_[id].chunks ? 1 : 0;
+    }
+    if (fuller > 0 && !restored.members().empty() &&
+        fuller >= map_->pools.at(PoolId(group.pool())).code().data_parts()) {
+      restored.mutable_members(0)->set_rebuilds(true);
+    }
     if (step.reconcile().groups_size() < kRestoredGroupsPerCommand) continue;
     RETURN_IF_ERROR(Propose(std::exchange(step, {})));
   }

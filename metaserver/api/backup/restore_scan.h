@@ -11,12 +11,14 @@
 
 #include "cairn/v1/backup.pb.h"
 #include "metaserver/api/backup/disk_inventory.h"
+#include "metaserver/api/backup/moved_layer_search.h"
 #include "metaserver/api/backup/restored_layer.h"
 #include "metaserver/leader/disks/metadata_guard.h"
 #include "metaserver/leader/disks/server_registry.h"
 #include "metaserver/machine/rows/layer_rows.h"
 #include "metaserver/runtime/map_cache.h"
 #include "metaserver/runtime/replicated_state.h"
+#include "namespace/rows/transaction.h"
 
 namespace cairn {
 
@@ -45,6 +47,11 @@ class RestoreScan {
  private:
   Status FindDisks();
   Status BeginConfirm();
+  Status SearchMovedLayers();
+  Status AdoptMovedLayers();
+  Status AdoptInMemory(const std::vector<v1::RestoreCommand>& commands);
+  // Returns the rows with the moved layers.
+  std::shared_ptr<const ReadView> View() const;
   // Takes one chunk or finishes one file or layer.
   Status Step();
   void NoteNumbers();
@@ -62,6 +69,11 @@ class RestoreScan {
   Term term_;
   std::shared_ptr<const MapSnapshot> map_;
   std::map<ServerId, v1::ServerRecord> disks_;
+  std::unique_ptr<MovedLayerSearch> search_;  // It comes first, and is null afterwards.
+  std::set<InodeId> adopted_;
+  // A scan that does not confirm adopts the moved layers in these.
+  std::unique_ptr<ReadView> stored_rows_;
+  std::shared_ptr<MetadataTransaction> changed_rows_;
   std::unique_ptr<DiskInventory> inventory_;
   ChunkCopies copies_;  // of the next chunk
   std::vector<RestoredLayer> layers_;

@@ -119,11 +119,29 @@ Status RestoredLayer::AdoptAppends(const ReadView& view, const v1::StoredChunk& 
   return OkStatus();
 }
 
+// A part never changes, so any copy of it will do.
+ChunkVerdict RestoredLayer::JudgePart(const v1::PlacementGroup* group, const ChunkCopies& copies) {
+  const uint32_t index = chunks_.ChunkOf(copies.begin()->second.index());
+  if (group == nullptr || !RunsHold(file_.file().runs(), index)) return {};
+  if (std::exchange(last_chunk_, index) != index) parts_found_ = 0;
+  if (++parts_found_ == chunks_.code.data_parts) {
+    AddRun(found_, index, uint64_t{index} + 1);
+    if (is_adopted_) ++verdicts_[ChunkVerdict::Kind::kUnverified];
+  }
+  ChunkVerdict verdict{ChunkVerdict::Kind::kIntact, {}};
+  const uint32_t most_blocks = NewestCopy(copies).summary().present_blocks();
+  for (const auto& [disk, copy] : copies) {
+    if (copy.summary().present_blocks() >= most_blocks) verdict.keepers.insert(disk);
+  }
+  return verdict;
+}
+
 Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::PlacementGroup* group,
                                           const ChunkCopies& copies, bool is_rebuild) {
   using Kind = ChunkVerdict::Kind;
   const uint32_t index = copies.begin()->second.index();
-  if (is_frozen() && group != nullptr && !RunsHold(file_.file().runs(), index)) {
+  if (chunks_.code.is_coded()) return JudgePart(group, copies);
+  if (is_frozen() && !is_adopted_ && group != nullptr && !RunsHold(file_.file().runs(), index)) {
     // A fold has brought it down, and a file above would lose it for nothing.
     ASSIGN_OR_RETURN(const bool is_wanted, IsWantedAbove(view, index));
     if (is_wanted) {
@@ -147,6 +165,7 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
     if (is_usable) group = &before_any_write;
   }
   ChunkVerdict verdict = group == nullptr ? ChunkVerdict() : JudgeChunk(file_, *group, copies);
+  if (is_adopted_ && !verdict.keepers.empty()) verdict.kind = Kind::kUnverified;
   ++verdicts_[is_rebuild && group != nullptr ? KindInRebuild(file_, *group, copies, verdict)
                                              : verdict.kind];
   if (verdict.kind != Kind::kStray) AddRun(found_, index, uint64_t{index} + 1);
@@ -190,7 +209,8 @@ std::optional<v1::RestoredFile> RestoredLayer::Finish(FoldedChunks& folded,
   result.set_unverified(verdicts_[Kind::kUnverified]);
   result.set_grown(grown_chunks_);
   // If a whole layer was removed or folded, the older bytes below it show in its place.
-  if (has_base_ && found_.empty()) result.set_unverified(result.chunks() - result.missing());
+  if (has_base_ && found_.empty() && !has_moved_)
+    result.set_unverified(result.chunks() - result.missing());
   const uint64_t affected = result.missing() + result.truncated() + result.changed() +
                             result.unverified() + result.grown();
   return affected > 0 ? std::optional(result) : std::nullopt;

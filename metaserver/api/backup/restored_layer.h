@@ -11,6 +11,7 @@
 #include "cairn/v1/backup.pb.h"
 #include "metaserver/api/backup/restore_plan.h"
 #include "metaserver/leader/reclaim/chunk_need.h"
+#include "metaserver/machine/layers/move_wishes.h"
 
 namespace cairn {
 
@@ -31,6 +32,13 @@ class RestoredLayer {
   // The chunks of what is about to be removed do not matter.
   bool matters() const { return IsLastingNeed(chunks_.need); }
 
+  // Chunks have moved to or from the layer since the backup. The row of a moved layer then lists
+  // exactly the chunks that it keeps.
+  void NoteAdopted() {
+    is_adopted_ = CountMoves(number_) > 0;
+    has_moved_ = true;
+  }
+
   // Returns which copies of a chunk stay. `group` is null if the backup does not have it.
   Result<ChunkVerdict> Judge(const ReadView& view, const v1::PlacementGroup* group,
                              const ChunkCopies& copies, bool is_rebuild);
@@ -39,6 +47,7 @@ class RestoredLayer {
 
  private:
   Status Describe(const ReadView& view, const v1::InodeRecord* inode, const v1::LayerRecord* layer);
+  ChunkVerdict JudgePart(const v1::PlacementGroup* group, const ChunkCopies& copies);
   Result<bool> IsWantedAbove(const ReadView& view, uint32_t index);
   // Extends the file by the appends that its last writer had synced to this chunk (rule L5).
   Status AdoptAppends(const ReadView& view, const v1::StoredChunk& copy);
@@ -49,6 +58,10 @@ class RestoredLayer {
   InodeId writer_;        // It is 0 for a frozen layer.
   uint64_t size_bytes_ = 0;
   bool has_base_ = false;
+  bool is_adopted_ = false;
+  bool has_moved_ = false;
+  uint32_t last_chunk_ = 0;  // Of a coded layer, so many parts of this chunk were found.
+  uint32_t parts_found_ = 0;
   std::optional<ChunkRuns> wanted_above_;
   std::map<ChunkVerdict::Kind, uint64_t> verdicts_;
   ChunkRuns found_;

@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "metaserver/api/admin/move_admin.h"
 #include "metaserver/api/metadata/cluster_resources.h"
 #include "metaserver/leader/snapshots/snapshot_listing.h"
 #include "metaserver/machine/queues/queue_status.h"
@@ -34,6 +35,15 @@ void OverviewService::Register(Dispatcher& dispatcher) {
   dispatcher.Handle<v1::SearchFilesRequest, v1::SearchFilesResponse>(
       v1::ADMIN_SEARCH_FILES, [this](const auto& call) {
         walker_.Submit(call.deadline(), [this, call] { call.Finish(Search(call.request())); });
+      });
+  dispatcher.Handle<v1::ApplyLayoutRequest, v1::ApplyLayoutResponse>(
+      v1::ADMIN_APPLY_LAYOUT, [this](const auto& call) {
+        walker_.Submit(call.deadline(),
+                       [this, call] { call.Finish(parts_.moves->Apply(call.request())); });
+      });
+  dispatcher.Handle<v1::GetLayoutStatusRequest, v1::LayoutStatus>(
+      v1::ADMIN_GET_LAYOUT_STATUS, [this](const auto& call) {
+        worker_.Submit(call.deadline(), [this, call] { call.Finish(parts_.moves->Describe()); });
       });
   dispatcher.Handle<v1::GetHistoryRequest, v1::GetHistoryResponse>(
       v1::ADMIN_GET_HISTORY,
@@ -70,6 +80,9 @@ Result<v1::Overview> OverviewService::BuildOverview() const {
   AddQueues(*parts_.state->View(), parts_.state->Now(), overview);
   for (v1::MirrorStatus& mirror : SurveyMirrors(*parts_.state->View(), parts_.state->Now()))
     *overview.add_mirrors() = std::move(mirror);
+  if (parts_.moves != nullptr && overview.status().pools_size() > 1) {
+    if (auto layout = parts_.moves->Describe()) *overview.mutable_layout() = *std::move(layout);
+  }
   overview.set_led(true);
   return overview;
 }

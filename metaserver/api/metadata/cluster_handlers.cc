@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "metaserver/api/metadata/pipeline.h"
+#include "metaserver/machine/layers/move_wishes.h"
 #include "metaserver/machine/quotas/quota_status.h"
 #include "namespace/pools.h"
 #include "namespace/rows/rows.h"
@@ -39,8 +40,12 @@ void HandleStatFs(const HandlerParts& parts,
       record && parts.authorizer.Reaches(*view, call.principal(), *record).value_or(false);
   PoolId pool = kDefaultPool;
   if (is_reached) {
-    pool = record->has_file() ? PoolId(record->file().layout().pool())
+    pool = record->has_file() ? PoolId(WritePlaceOf(record->file()).pool())
                               : PoolOf(record->layout_policy());
+    // Files end up in the later pool, and a load is slowed until they have.
+    const uint32_t later =
+        std::max(record->file().placement().later_pool(), record->layout_policy().later_pool());
+    if (later != 0) pool = PoolId(later);
   }
   const Result<ClusterSpace::Space> space = parts.space.SpaceOf(pool);
   if (!space) return call.Fail(space.error());

@@ -11,6 +11,7 @@
 #include "common/disk_room.h"
 #include "common/logging.h"
 #include "metaserver/leader/disks/cluster_shape.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/failure_domains.h"
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/reports/health/health.h"
@@ -36,14 +37,34 @@ PlacementServer ServerForNewGroups(const PlacementTarget& target) {
           target.view.boot_id, weight,      target.chunkserver};
 }
 
-uint64_t RoomForFiles(const std::vector<PlacementTarget>& disks, uint32_t copies,
+uint64_t RoomForFiles(const std::vector<PlacementTarget>& disks, const v1::Pool& pool,
                       uint64_t PlacementTarget::* bytes) {
-  std::vector<DiskRoom> rooms;
-  rooms.reserve(disks.size());
-  for (const PlacementTarget& disk : disks)
-    rooms.push_back({&disk, static_cast<double>(disk.*bytes)});
-  // No sum of sizes that disks have told may exceed the result's type.
-  return static_cast<uint64_t>(std::min(FailureDomains(rooms).RoomForFiles(copies), 1.8e19));
+  std::vector<const PlacementTarget*> pointers;
+  pointers.reserve(disks.size());
+  for (const PlacementTarget& disk : disks) pointers.push_back(&disk);
+  return SpaceForFiles(pointers, pool, bytes);
+}
+
+// Only the disks that answer now count for rule E6.
+Result<v1::Command> PlanSets(const v1::Pool& pool, const MapSnapshot& map, ClusterShape shape) {
+  std::vector<PlacementServer> servers;
+  for (auto& [id, disk] : shape.targets) {
+    if (!disk.view.answers()) disk.view.presence = ServerView::Presence::kGone;
+  }
+  RETURN_IF_ERROR(CheckDisksForCode(shape, pool));
+  for (const PlacementTarget* disk : ListDisksInService(shape, pool.disk_class())) {
+    servers.push_back(ServerForNewGroups(*disk));
+  }
+  ASSIGN_OR_RETURN(const auto members, PlanSetMembers(GeometryOf(pool.code()), servers));
+  RETURN_IF_ERROR(CheckRoomForGroups(map, static_cast<uint32_t>(members.size()), 1));
+  v1::Command command;
+  v1::CreateGroupsCommand& create = *command.mutable_create_groups();
+  create.set_pool(pool.id());
+  create.set_copies(1);
+  for (const PlacementServer* member : members) create.add_servers(member->id.value);
+  LOG_INFO("creating placement groups pool={} groups={} code={} servers={}", pool.id(),
+           members.size(), CodeName(pool.code()), servers.size());
+  return command;
 }
 
 // Keeps those that pass the test, unless too few would be left.
@@ -57,6 +78,7 @@ void Prefer(std::vector<PlacementTarget>& disks, size_t fewest, const Test& test
 
 Result<v1::Command> ClusterResources::PlanCreation(const v1::Pool& pool,
                                                    const MapSnapshot& map) const {
+  if (pool.has_code()) return PlanSets(pool, map, LookAtDisks(map, registry_));
   std::vector<PlacementTarget> disks;
   for (const auto& [id, record] : map.servers) {
     // The stored state outlasts the end of a maintenance.
@@ -163,10 +185,12 @@ ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map,
   Prefer(disks, 1, [&](const PlacementTarget& disk) { return IsOfClass(disk, pool.disk_class()); });
   Prefer(disks, 1, is_there);
   Prefer(disks, copies, [](const PlacementTarget& disk) { return !disk.draining; });
-  Space space = {RoomForFiles(disks, copies, &PlacementTarget::total_bytes),
-                 RoomForFiles(disks, copies, &PlacementTarget::available_bytes)};
+  Space space = {RoomForFiles(disks, pool, &PlacementTarget::total_bytes),
+                 RoomForFiles(disks, pool, &PlacementTarget::available_bytes)};
   const uint64_t used = space.total_bytes - std::min(space.total_bytes, space.available_bytes);
-  space.available_bytes += std::min(used, trash_bytes / copies);
+  const CodeGeometry code = GeometryOf(pool.code());
+  space.available_bytes += std::min(
+      used, code.is_coded() ? trash_bytes / code.parts() * code.data_parts : trash_bytes / copies);
   const uint64_t trash_per_disk = trash_bytes / disks.size();
   space.has_full_disk = std::ranges::any_of(disks, [&](const PlacementTarget& disk) {
     return disk.available_bytes + trash_per_disk < disk.total_bytes / 50 &&
@@ -175,14 +199,17 @@ ClusterResources::Room ClusterResources::MeasureRoom(const MapSnapshot& map,
   return {space, has_full_disk, 0};
 }
 
-// Pools without a class share their disks, and all show the figures of the default one.
+// Replicated pools without a class share their disks, and all show the figures of the default one.
 ClusterResources::Room ClusterResources::CurrentRoom(PoolId id) const {
   const auto map = maps_.Get();
   if (!map.has_value()) return {};
   const v1::Pool* pool = (*map)->FindPool(id);
   const v1::Pool* first = (*map)->FindPool(kDefaultPool);
   if (first == nullptr) first = &v1::Pool::default_instance();
-  if (pool == nullptr || (!pool->has_disk_class() && !first->has_disk_class())) pool = first;
+  if (pool == nullptr ||
+      (!pool->has_code() && !pool->has_disk_class() && !first->has_disk_class())) {
+    pool = first;
+  }
   if ((*map)->servers.size() <= kMostDisksMeasuredAlways) return MeasureRoom(**map, *pool);
   const uint64_t look = registry_.look_count();
   absl::MutexLock lock(&room_mu_);

@@ -9,6 +9,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "metaserver/leader/disks/server_registry.h"
+#include "metaserver/leader/moves/load_limit.h"
 #include "metaserver/leader/sessions/cluster_view.h"
 #include "metaserver/runtime/map_cache.h"
 #include "metaserver/runtime/replicated_state.h"
@@ -33,6 +34,10 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
   Result<Space> SpaceOf(PoolId pool) const override;
   bool NearFull() const override { return CurrentRoom(kDefaultPool).is_near_full; }
   void NoteReadTimes(const v1::ActivityReport& report) override { registry_.NoteReadTimes(report); }
+  uint64_t ShareLoadRate(SessionId session, bool is_loading) override {
+    return load_limit_.Share(session, is_loading, state_.Now().seconds());
+  }
+  LoadLimit& load_limit() { return load_limit_; }
   uint64_t CountPowerLosses() const override {
     const auto map = maps_.Get();
     return map ? (*map)->power_losses : 0;
@@ -53,6 +58,7 @@ class ClusterResources final : public PlacementGroups, public ClusterSpace {
   ReplicatedState& state_;
   MapCache& maps_;
   ServerRegistry& registry_;
+  LoadLimit load_limit_;
   mutable absl::Mutex room_mu_;
   mutable std::map<PoolId, Room> rooms_ ABSL_GUARDED_BY(room_mu_);
   absl::Mutex creation_mu_;

@@ -128,6 +128,7 @@ void HandleRenewSession(const HandlerParts& parts, const RenewSessionCall& call)
   response.set_awaits_backlog(parts.leases.AwaitsBacklog());
   response.set_reclaim(!parts.sessions.IsReclaimed(session));
   response.set_near_full(IsNearFull(parts, session));
+  response.set_load_bytes_per_second(parts.groups.ShareLoadRate(session, request.is_loading()));
   *response.mutable_now() = parts.state.Now();
   if (request.has_held_files()) {
     for (const InodeId file : parts.sessions.SampleOpenFiles(session, request.held_files()))

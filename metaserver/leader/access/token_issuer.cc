@@ -43,12 +43,21 @@ std::string TokenIssuer::Seal(v1::TokenClaims claims) {
   return SealToken(claims, key->secret());
 }
 
+bool TokenIssuer::HasMoves() {
+  const auto admission = admission_.Get();
+  return admission && (*admission)->move_era != 0;
+}
+
 // The file is read anew, because it and its layers must come from one view.
 Status TokenIssuer::AddLayers(v1::TokenClaims& claims) {
   const InodeId inode(claims.inode());
   const std::unique_ptr<ReadView> view = state_.View();
   ASSIGN_OR_RETURN(const v1::InodeRecord record, LoadInode(*view, inode));
   claims.set_generation(record.file().generation());
+  if (HasMoves()) {
+    ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*view));
+    claims.set_issued_era(state.books().era());
+  }
   return DescribeLayers(*view, inode, record.file(), claims);
 }
 
@@ -62,7 +71,8 @@ std::string TokenIssuer::Issue(SessionId session, InodeId inode, uint32_t rights
   claims.set_generation(file.generation());
   claims.set_era(file.write_era());
   // A view gives every file of a snapshot layers.
-  if (file.has_layers() && !AddLayers(claims).ok()) return {};
+  const bool needs_rows = file.has_layers() || file.has_placement();
+  if ((needs_rows || HasMoves()) && !AddLayers(claims).ok() && needs_rows) return {};
   return Seal(std::move(claims));
 }
 

@@ -22,8 +22,8 @@ class TokenIssuer {
   TokenIssuer(ReplicatedState& state, AdmissionCache& admission, const Clock& clock)
       : state_(state), admission_(admission), clock_(clock) {}
 
-  // It reads rows only if the file has layers. Empty: there is no key yet, or no session, or those
-  // rows have gone.
+  // It reads rows only if the file has layers, or files move. Empty: there is no key yet, or no
+  // session, or those rows have gone.
   std::string Issue(SessionId session, InodeId inode, uint32_t rights, const v1::FileMap& file);
   // What a token says that was made here for `session`; nullopt: it was not, or its key is gone.
   // Tokens that have run out count too.
@@ -35,6 +35,7 @@ class TokenIssuer {
 
  private:
   std::string Seal(v1::TokenClaims claims);
+  bool HasMoves();
   Status AddLayers(v1::TokenClaims& claims);
 
   ReplicatedState& state_;

@@ -6,6 +6,7 @@
 #include "common/disk_room.h"
 #include "common/hash.h"
 #include "metaserver/placement/chunkserver_of.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/group_row.h"
 
 namespace cairn {
@@ -44,6 +45,22 @@ void AddReports(const MapSnapshot& map, ServerId id, const ServerCounters& count
     shape.copies[{PgId(copy.group()), ServerId(copy.member())}] = {
         copy.total_bytes(), copy.done_bytes(), copy.throttled(),
         copy.has_copied_bytes() ? std::optional(copy.copied_bytes()) : std::nullopt};
+  }
+}
+
+// The groups of a set are equally large, so one without its disk has the size of the others.
+void AddSizesOfParts(const MapSnapshot& map, ClusterShape& shape) {
+  const auto is_coded = [](const auto& entry) { return entry.second.has_code(); };
+  if (std::ranges::none_of(map.pools, is_coded)) return;
+  for (const auto& [id, group] : map.groups) {
+    if (!group.holds_parts() || (IsActivated(group) && shape.sizes.contains(id))) continue;
+    for (const v1::PlacementGroup* sibling : SiblingsOf(map.pools, map.groups, group)) {
+      const auto known = shape.sizes.find(PgId(sibling->id()));
+      if (known == shape.sizes.end() || !IsActivated(*sibling)) continue;
+      const GroupSize size = known->second;
+      shape.sizes[id] = size;
+      break;
+    }
   }
 }
 
@@ -92,6 +109,15 @@ ClusterShape LookAtShape(const MapSnapshot& map, const ServerRegistry& registry,
     registry.ReadCounters(id, [&, disk = id](const ServerCounters& counters) {
       AddReports(map, disk, counters, shape);
     });
+  }
+  AddSizesOfParts(map, shape);
+  return shape;
+}
+
+ClusterShape LookAtDisks(const MapSnapshot& map, const ServerRegistry& registry) {
+  ClusterShape shape{&map.pools, &map.groups, {}, {}, {}};
+  for (const auto& [id, record] : map.servers) {
+    shape.targets.Put(id, LookAtTarget(map, registry, record, WallTime()));
   }
   return shape;
 }

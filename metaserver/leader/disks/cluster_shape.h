@@ -15,6 +15,8 @@ PlacementTarget LookAtTarget(const MapSnapshot& map, const ServerRegistry& regis
                              const v1::ServerRecord& record, WallTime now);
 // Points into `map`. It costs in proportion to the groups.
 ClusterShape LookAtShape(const MapSnapshot& map, const ServerRegistry& registry, WallTime now);
+// The same without sizes and copies. It costs in proportion to the disks.
+ClusterShape LookAtDisks(const MapSnapshot& map, const ServerRegistry& registry);
 MovePolicy PolicyOf(const MapSnapshot& map);
 
 // Tells whether the shape has changed, and costs only in proportion to the disks.

@@ -37,7 +37,7 @@ std::map<PgId, std::string> EraTally::FindUnsyncedGroups(const MapSnapshot& map,
                                                          size_t most) const {
   std::map<PgId, std::string> unsynced;
   for (const auto& [id, group] : map.groups) {
-    if (group.lost() || group.members().empty()) continue;
+    if (group.lost() || group.members().empty() || group.holds_parts()) continue;
     // The disks that answer have flushed by now, so such a member is away.
     const auto is_missed = [&](const v1::Member& member) {
       return member.state() == v1::MEMBER_ACTIVE &&

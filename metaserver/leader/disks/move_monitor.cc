@@ -35,6 +35,7 @@ std::string MembersText(const v1::PlacementGroup& group) {
     text += std::to_string(member.server());
     if (member.state() == v1::MEMBER_SYNCING) text += "(syncing)";
     if (member.state() == v1::MEMBER_LEAVING) text += "(leaving)";
+    if (member.rebuilds()) text += "(rebuilding)";
     if (member.passed_by()) text += "(bypassed)";
   }
   return text;

@@ -31,7 +31,7 @@ uint64_t LeftBytes(const ClusterShape& shape, const GroupCopies& copies) {
   uint32_t missing = copies.wanted - std::min(copies.wanted, copies.staying);
   for (const v1::Member& member : copies.group->members()) {
     const auto under_way = shape.copies.find({PgId(copies.group->id()), ServerId(member.server())});
-    if (missing == 0 || member.state() != v1::MEMBER_SYNCING) continue;
+    if (missing == 0 || (member.state() != v1::MEMBER_SYNCING && !member.rebuilds())) continue;
     if (under_way == shape.copies.end()) continue;
     const CopyState& copy = under_way->second;
     left += copy.total_bytes - std::min(copy.total_bytes, copy.done_bytes);
@@ -68,7 +68,8 @@ void AddMissed(const ClusterShape& shape, const v1::PlacementGroup& group,
   for (const v1::Member& member : group.members()) {
     const auto target = shape.targets.find(ServerId(member.server()));
     if (target == shape.targets.end()) continue;
-    const bool gone = member.state() != v1::MEMBER_ACTIVE && !target->second.view.reliable();
+    const bool is_out = member.state() != v1::MEMBER_ACTIVE || group.holds_parts();
+    const bool gone = is_out && !target->second.view.reliable();
     if (gone || target->second.draining) missed.insert(target->first);
   }
 }
@@ -111,7 +112,7 @@ RepairLook LookAtRepair(const ClusterShape& shape) {
     }
     const bool unknown = copies.serving > 0 && !shape.sizes.contains(id);
     look.sizes_are_known = look.sizes_are_known && !unknown;
-    if (IsLastCopy(copies.serving, copies.wanted)) look.last_copy_bytes += copies.bytes;
+    if (copies.has_nothing_to_spare()) look.last_copy_bytes += copies.bytes;
     AddMissed(shape, group, missed);
   }
   look.missed.assign(missed.begin(), missed.end());
@@ -135,7 +136,8 @@ std::vector<v1::GroupRepair> ListRepairs(const ClusterShape& shape, const MovePo
     repair.set_bytes(copies.bytes);
     for (const v1::Member& member : group.members()) {
       const auto copy = shape.copies.find({id, ServerId(member.server())});
-      if (copy == shape.copies.end() || member.state() != v1::MEMBER_SYNCING) continue;
+      if (copy == shape.copies.end()) continue;
+      if (member.state() != v1::MEMBER_SYNCING && !member.rebuilds()) continue;
       repair.set_member(member.server());
       repair.set_total_bytes(copy->second.total_bytes);
       repair.set_done_bytes(copy->second.done_bytes);

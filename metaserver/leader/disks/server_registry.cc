@@ -319,7 +319,7 @@ void ServerRegistry::Tell(ServerId server, v1::HeartbeatResponse& response) cons
   for (const ServerId ailing : ailing_) response.add_ailing(ailing.value);
   slow_.Tell(server, clock_.Now(), response);
   response.set_has_room_elsewhere(room_elsewhere_.contains(server));
-  response.set_frees_room(room_in_trash_.has_value());
+  response.set_frees_room(room_in_trash_.has_value() || moves_free_space_);
   const Entry* entry = Find(server);
   if (entry == nullptr || !entry->counters.has_usage) return;
   response.set_usage_pause_ms(static_cast<uint32_t>(entries_.size()) * kUsagePauseMsPerDisk);

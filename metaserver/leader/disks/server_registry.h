@@ -3,6 +3,7 @@
 // heard and what they counted.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -162,7 +163,9 @@ class ServerRegistry {
   // disk refuses a write for good (rule S8). Restart() leaves it alone.
   void SetRoomInTrash(std::optional<uint64_t> bytes);
   uint64_t RoomInTrash() const;
-  // The same by the class of the files' pools, as last measured.
+  // Moves are about to free space, so no disk refuses a write for good either.
+  void SetMovesFreeSpace(bool do_so) { moves_free_space_ = do_so; }
+  // The trash by the class of the files' pools, as last measured.
   void SetTrashOfClasses(std::map<std::string, uint64_t> bytes);
   uint64_t RoomInTrashOf(const std::string& disk_class) const;
 
@@ -212,6 +215,7 @@ class ServerRegistry {
 
   const Clock& clock_;
   CopyTally copy_tally_;
+  std::atomic<bool> moves_free_space_ = false;
   mutable absl::Mutex mu_;
   BootTime patient_since_ ABSL_GUARDED_BY(mu_);  // a start, or the end of a pause
   BootTime last_look_ ABSL_GUARDED_BY(mu_);

@@ -5,16 +5,13 @@
 
 #include "metaserver/machine/layers/file_layers.h"
 #include "namespace/rows/rows.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
 
 // Damaged rows may lead in a circle.
 constexpr int kMostSpentLayers = 1000;
-
-bool IsSpentLayer(const v1::LayerRecord& layer) {
-  return layer.state() == v1::LayerRecord::FOLDED || layer.state() == v1::LayerRecord::EMPTY;
-}
 
 Result<FileChunks> ChunksOfTopLayer(const ReadView& view, InodeId inode,
                                     const v1::InodeRecord& record) {
@@ -44,13 +41,20 @@ Result<FileChunks> ChunksOfFrozenLayer(const ReadView& view, InodeId number,
   FileChunks file;
   file.layout = layer.layout();
   file.generation = layer.generation();
+  file.code = GeometryOf(layer.code());
   file.need = ChunkNeed::kReaper;
   ASSIGN_OR_RETURN(const std::vector<LayerUser> users, FindLayerUsers(view, number, 2));
   if (users.empty() || IsSpentLayer(layer)) return file;
   file.shared_runs = layer.required();
+  if (layer.has_end_chunk()) {
+    file.need = ChunkNeed::kFolding;
+    file.runs = file.shared_runs = RunsFrom(layer.held(), layer.folded_chunks());
+    return file;
+  }
+  if (layer.has_code()) file.shared_runs = layer.runs();  // These are exact.
   if (layer.folded_chunks() > 0) {
     file.need = ChunkNeed::kFolding;
-    file.shared_runs = RunsFrom(layer.required(), layer.folded_chunks());
+    file.shared_runs = RunsFrom(file.shared_runs, layer.folded_chunks());
     return file;
   }
   if (layer.state() == v1::LayerRecord::FOLDING) {

@@ -7,6 +7,7 @@
 
 #include "cairn/v1/records.pb.h"
 #include "cairn/v1/snapshot_records.pb.h"
+#include "common/code_geometry.h"
 #include "common/ids.h"
 #include "common/status.h"
 #include "namespace/rows/read_view.h"
@@ -33,6 +34,11 @@ struct FileChunks {
   uint64_t generation = 0;
   ChunkRuns runs;  // These must exist under this number, because no layer below can have them.
   ChunkRuns shared_runs;  // These must exist here or in a layer below (decision 0049).
+  CodeGeometry code{};    // With a code, the runs count chunks and not parts.
+
+  uint32_t ChunkOf(uint32_t stored_index) const {
+    return code.is_coded() ? code.ChunkOfStored(stored_index) : stored_index;
+  }
 };
 
 // Returns true if a lost chunk would be missed by a file, a snapshot or the trash.

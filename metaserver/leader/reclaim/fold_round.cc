@@ -8,6 +8,7 @@
 #include "metaserver/leader/reclaim/removal_round.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/runtime/countdown.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 
@@ -27,7 +28,28 @@ LayerFold MakeLayerFold(InodeId lower, const v1::LayerRecord& layer) {
   chunk.set_chunk_size(layer.layout().chunk_size());
   chunk.set_generation(layer.generation());
   *chunk.mutable_cuts() = layer.cuts();
+  if (layer.has_code()) *fold.fold.mutable_layout() = layer.layout();
   return fold;
+}
+
+void LayerFold::NotePlace(v1::BaseLayer& layer) {
+  if (!layer.has_place() || IsSamePlace(layer.place(), layout)) return layer.clear_place();
+  *fold.mutable_layout() = layout;
+}
+
+// Any disk of its set can count a coded chunk.
+Result<const v1::PlacementGroup*> FoldRound::Address(const v1::Layout& layout,
+                                                     v1::ChunkAddress& chunk) const {
+  const auto groups = LocateGroups(map_.FindPool(PoolId(layout.pool())), layout, chunk.index());
+  if (!groups || !groups->code().is_coded()) return AddressChunk(map_, layout, chunk);
+  for (uint32_t part = 0; part < groups->count(); ++part) {
+    const v1::PlacementGroup* group = map_.FindGroup(groups->Of(part));
+    if (group == nullptr || !IsActivated(*group) || PrimaryOf(*group) == nullptr) continue;
+    chunk.set_group(group->id());
+    chunk.set_epoch(group->epoch());
+    return group;
+  }
+  return nullptr;
 }
 
 Result<std::optional<uint64_t>> FoldRound::Add(const LayerFold& fold, uint64_t first, size_t tag) {
@@ -45,8 +67,7 @@ Status FoldRound::AddChunk(const LayerFold& fold, uint64_t index, size_t tag, bo
   one.mutable_chunk()->set_index(static_cast<uint32_t>(index));
   one.set_must_exist(RunsHold(fold.must_exist, index));
   one.set_link(link);
-  ASSIGN_OR_RETURN(const v1::PlacementGroup* group,
-                   AddressChunk(map_, fold.layout, *one.mutable_chunk()));
+  ASSIGN_OR_RETURN(const v1::PlacementGroup* group, Address(fold.layout, *one.mutable_chunk()));
   if (group == nullptr) return OkStatus();
   const v1::Member* primary = PrimaryOf(*group);
   if (primary == nullptr || map_.FindServer(ServerId(primary->server())) == nullptr) {

@@ -31,6 +31,9 @@ struct LayerFold {
   v1::FoldChunksRequest::Fold fold;  // It is the same for each chunk, but for its place.
   ChunkRuns runs;
   ChunkRuns must_exist;
+
+  // The layer belongs to `fold`, which can only be counted if that lies in other groups.
+  void NotePlace(v1::BaseLayer& layer);
 };
 
 // Returns a fold of no chunks, with no upper layer.
@@ -70,6 +73,9 @@ class FoldRound {
     std::vector<size_t> chunks;  // Positions in `chunks_`.
     Result<v1::FoldChunksResponse> response;
   };
+
+  Result<const v1::PlacementGroup*> Address(const v1::Layout& layout,
+                                            v1::ChunkAddress& chunk) const;
 
   const MapSnapshot& map_;
   const v1::FoldChunksRequest head_;

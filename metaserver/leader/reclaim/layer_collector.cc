@@ -8,10 +8,12 @@
 #include "common/logging.h"
 #include "metaserver/leader/disks/fence_watch.h"
 #include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/layers/move_wishes.h"
 #include "metaserver/machine/rows/seeded_bug.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/runtime/outcome.h"
 #include "namespace/rows/schema.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -19,6 +21,8 @@ namespace {
 constexpr size_t kMarksPerRound = 10000;
 constexpr int kLayerStepsPerRound = 1000;
 constexpr size_t kLayerChunksPerRound = 1000;
+// A growing file may collect so many coded layers before their merge competes with its load.
+constexpr size_t kLayersDuringLoad = 48;
 constexpr size_t kSnapshotsSeenPerRound = 1000;
 constexpr int kSnapshotsCollectedPerRound = 8;
 // A round costs a flush on every server, so after a small one more work is left to gather.
@@ -27,6 +31,7 @@ constexpr Duration kCollectorPace = std::chrono::milliseconds(5);
 constexpr Duration kCollectorGather = std::chrono::milliseconds(100);
 constexpr Duration kCollectorRetry = std::chrono::seconds(2);
 constexpr Duration kLookAtWaitingFile = std::chrono::seconds(1);
+constexpr Duration kRepeatRemovalOfParts = std::chrono::seconds(10);
 constexpr Duration kLookAtBrokenLayer = std::chrono::minutes(1);
 
 Result<std::vector<v1::SnapshotRow>> FindRemovedSnapshots(const ReadView& view,
@@ -47,13 +52,28 @@ Result<bool> IsWantedBelow(const ReadView& view, const LayerPlan& plan) {
   ASSIGN_OR_RETURN(const std::optional<std::string> mark, view.Get(schema::LayerMarkKey(below)));
   if (!mark) return false;
   ASSIGN_OR_RETURN(const LayerPlan lower, PlanLayerStep(view, below));
-  return lower.step.kind() != v1::LayerCommand::REST;
+  const v1::LayerCommand::Kind kind = lower.step.kind();
+  return kind != v1::LayerCommand::REST && kind != v1::LayerCommand::BEGIN_MOVE &&
+         kind != v1::LayerCommand::END_MOVE;
+}
+
+bool FollowsMove(const LayerPlan& plan) {
+  return plan.layer.moves_to() != 0 ||
+         (plan.step.kind() == v1::LayerCommand::THAW && CountMoves(InodeId(plan.step.id())) > 0);
+}
+
+// The pool of a move gets its groups only before the first chunk is stored.
+bool MayHaveChunks(const v1::LayerRecord& layer, const MapSnapshot& map) {
+  const v1::Pool* pool = map.FindPool(PoolId(layer.layout().pool()));
+  return !layer.has_end_chunk() || pool == nullptr ||
+         GroupsOf(*pool, layer.layout().generation()).count > 0;
 }
 
 // These steps would hurt a user that the layer's row does not count.
 bool TrustsCountOfUsers(v1::LayerCommand::Kind kind) {
   return kind == v1::LayerCommand::REMOVE || kind == v1::LayerCommand::BEGIN_FOLD ||
-         kind == v1::LayerCommand::SPLICE || kind == v1::LayerCommand::THAW;
+         kind == v1::LayerCommand::SPLICE || kind == v1::LayerCommand::THAW ||
+         kind == v1::LayerCommand::BEGIN_MOVE;
 }
 
 }  // namespace
@@ -98,6 +118,7 @@ struct LayerCollector::Round {
   std::vector<ReapItem> removals;
   std::vector<v1::LayerCommand::Step> removal_steps;  // Each of the removals has one.
   size_t chunks = 0;
+  std::optional<size_t> free_places;  // For moves.
   std::vector<FreezeQueue::Candidate> freezes;
   size_t done = 0;        // It counts steps, chunks and snapshots.
   bool has_work = false;  // Something is left, whenever it may be due.
@@ -225,7 +246,18 @@ Status LayerCollector::VisitMarkedLayers(Round& round) {
 
 Status LayerCollector::Visit(InodeId layer, Round& round) {
   ASSIGN_OR_RETURN(const LayerPlan plan, PlanLayerStep(*round.view, layer));
-  if (plan.after_era > round.passed_era || plan.after_fence > round.passed_fences) {
+  const bool waits = plan.after_era > round.passed_era || plan.after_fence > round.passed_fences;
+  if (plan.step.kind() == v1::LayerCommand::END_MOVE) {
+    ConsiderMove(plan, round);
+    return OkStatus();
+  }
+  if (waits && parts_.moves != nullptr && FollowsMove(plan)) {
+    parts_.moves->WantEra(plan.after_era);
+    if (plan.after_era > round.era) put_off_[layer] = round.now + kLookAtWaitingFile;
+    round.is_due_soon |= plan.after_era <= round.era;
+    return OkStatus();
+  }
+  if (waits) {
     round.wanted_era = std::max(round.wanted_era, plan.after_era);
     round.is_due_soon = true;
     return OkStatus();
@@ -244,6 +276,9 @@ Status LayerCollector::Visit(InodeId layer, Round& round) {
       return OkStatus();
     case v1::LayerCommand::END_FOLD:
       ConsiderFold(plan, round);
+      return OkStatus();
+    case v1::LayerCommand::BEGIN_MOVE:
+      ConsiderMove(plan, round);
       return OkStatus();
     case v1::LayerCommand::FREEZE:
       return ConsiderFreeze(layer, InodeId(plan.step.id()), round);
@@ -285,10 +320,27 @@ void LayerCollector::ConsiderFold(const LayerPlan& plan, Round& round) {
   AddRemoval(plan, progress.next_chunk, round);
 }
 
+void LayerCollector::ConsiderMove(const LayerPlan& plan, Round& round) {
+  const InodeId layer(plan.step.id());
+  const bool may_wait = plan.move.is_only_tidying && plan.move.sources.size() < kLayersDuringLoad;
+  if (parts_.moves != nullptr && plan.step.kind() == v1::LayerCommand::END_MOVE) {
+    parts_.moves->Add(layer);
+  } else if (parts_.moves != nullptr && !(may_wait && parts_.moves->IsLoading())) {
+    if (!round.free_places) round.free_places = parts_.moves->CountFreePlaces();
+    if (*round.free_places > 0) {
+      --*round.free_places;
+      *round.steps.add_steps() = plan.step;
+      return;
+    }
+  }
+  put_off_[layer] = round.now + kLookAtWaitingFile;
+}
+
 void LayerCollector::ConsiderRelease(LayerPlan plan, Round& round) {
   Progress& progress = progress_[InodeId(plan.step.id())];
   if (progress.version != plan.step.version()) {
-    progress = {plan.step.version(), plan.layer.released_chunks()};
+    const uint32_t parts = std::max(GeometryOf(plan.layer.code()).parts(), 1U);
+    progress = {plan.step.version(), plan.layer.released_chunks() * parts};
   }
   CutRuns(*plan.layer.mutable_runs(), plan.layer.folded_chunks());
   AddRemoval(plan, progress.next_chunk, round);
@@ -302,8 +354,12 @@ void LayerCollector::AddRemoval(const LayerPlan& plan, uint64_t first, Round& ro
   item.whole =
       plan.step.kind() != v1::LayerCommand::END_FOLD || MetaBugIs(MetaBug::kMergeRemovesCutChunks);
   item.layout = plan.layer.layout();
+  const uint32_t parts = std::max(GeometryOf(plan.layer.code()).parts(), 1U);
   for (const v1::ChunkRun& run : plan.layer.runs()) {
-    for (uint64_t index = std::max<uint64_t>(first, run.first()); index < EndOfRun(run); ++index) {
+    if (!MayHaveChunks(plan.layer, *round.map)) break;
+    // With a code, the round counts parts.
+    const uint64_t begin = std::max(first, uint64_t{run.first()} * parts);
+    for (uint64_t index = begin; index < EndOfRun(run) * parts; ++index) {
       if (round.chunks == kLayerChunksPerRound) return;
       ++round.chunks;
       v1::ChunkAddress& chunk = item.chunks.emplace_back();
@@ -329,8 +385,12 @@ Status LayerCollector::RemoveChunks(Round& round) {
       continue;
     }
     round.done += item.chunks.size();
+    progress_[item.inode].has_skipped_parts |= item.has_skipped_parts;
     if (!item.complete) {
       progress_[item.inode].next_chunk = uint64_t{item.chunks.back().index()} + 1;
+    } else if (progress_[item.inode].has_skipped_parts) {
+      progress_.erase(item.inode);
+      PutOff(item.inode, kRepeatRemovalOfParts, {ErrorCode::kUnavailable, "a disk is away"});
     } else if (item.whole) {
       *round.steps.add_steps() = round.removal_steps[i];
     } else {

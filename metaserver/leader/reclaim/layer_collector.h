@@ -22,6 +22,20 @@ namespace cairn {
 // Each era costs every writer a new token, so the collector begins at most one within this time.
 inline constexpr Duration kCollectorEraPause = std::chrono::seconds(2);
 
+// Carries out the moves that the collector finds (../moves/layer_mover.h).
+class MoveTaker {
+ public:
+  virtual ~MoveTaker() = default;
+  // Returns how many further moves may begin now.
+  virtual size_t CountFreePlaces() = 0;
+  // Returns whether writers are waiting for moves to free space.
+  virtual bool IsLoading() = 0;
+  // The layer's next step is END_MOVE. The collector repeats this.
+  virtual void Add(InodeId layer) = 0;
+  // The steps of moves share fewer eras than the collector would begin.
+  virtual void WantEra(uint64_t era) = 0;
+};
+
 // Everything must outlive the collector.
 struct LayerCollectorParts {
   // Recalls the files without ending a session, and proposes. It does not block, and `done` runs
@@ -34,6 +48,7 @@ struct LayerCollectorParts {
   MergeCall fold;
   RecallAndPropose recall_and_propose;
   TaskScheduler& tasks;
+  MoveTaker* moves = nullptr;  // Without one, nothing moves.
 };
 
 // Thread-safe, except RunOnce().
@@ -54,6 +69,7 @@ class LayerCollector {
     uint64_t version = 0;  // A trim holds for this one. A removal holds for ever, and has 0.
     uint64_t next_chunk = 0;
     bool is_trimmed = false;
+    bool has_skipped_parts = false;  // The removal has to be repeated.
   };
   // A FREEZE that is under way.
   struct Freeze {
@@ -68,6 +84,7 @@ class LayerCollector {
   Status Visit(InodeId layer, Round& round);
   Status ConsiderFreeze(InodeId layer, InodeId file, Round& round);
   void ConsiderFold(const LayerPlan& plan, Round& round);
+  void ConsiderMove(const LayerPlan& plan, Round& round);
   void ConsiderRelease(LayerPlan plan, Round& round);
   void AddRemoval(const LayerPlan& plan, uint64_t first, Round& round);
   Status RemoveChunks(Round& round);

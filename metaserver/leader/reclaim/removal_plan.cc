@@ -9,6 +9,7 @@
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "namespace/rows/scan_rows.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -113,16 +114,19 @@ class RemovalPlanner {
       upper.set_id(user.id.value);
       upper.set_generation(above.generation());
       *upper.mutable_cuts() = above.cuts();
+      *upper.mutable_place() = PlaceOf(above.layout());
       length = ShownLengthBelow(above);
     } else if (user.kind == LayerUser::Kind::kFile) {
       ASSIGN_OR_RETURN(const v1::InodeRecord file, LoadInode(view_, user.id));
       upper.set_id(TopLayerOf(user.id, file.file()).value);
       upper.set_generation(file.file().generation());
       *upper.mutable_cuts() = file.file().cuts();
+      *upper.mutable_place() = PlaceOf(file.file().layout());
       length = ShownLengthBelow(file.file());
     } else {
       return OkStatus();
     }
+    fold.NotePlace(upper);
     if (length) {
       v1::ChunkAddress& chunk = *fold.fold.mutable_chunk();
       chunk.set_generation(chunk.generation() + 1);
@@ -137,7 +141,7 @@ class RemovalPlanner {
   }
 
   void Add(LayerFold fold, const v1::LayerRecord& layer, std::vector<LayerFold>& folds) {
-    fold.runs = layer.runs();
+    fold.runs = layer.has_end_chunk() ? layer.held() : layer.runs();
     chunks_ += CountChunks(fold.runs);
     folds.push_back(std::move(fold));
   }

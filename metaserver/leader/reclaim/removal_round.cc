@@ -8,7 +8,7 @@
 #include "metaserver/leader/disks/fence_watch.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/runtime/countdown.h"
-#include "namespace/locate.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -60,8 +60,13 @@ class RemovalRound {
   Status Address(ReapItem& item, std::set<PgId>& groups) const {
     for (v1::ChunkAddress& chunk : item.chunks) {
       ASSIGN_OR_RETURN(const v1::PlacementGroup* group, AddressChunk(map_, item.layout, chunk));
-      if (group == nullptr || !groups.emplace(group->id()).second) continue;
-      if (!IsGroupQuiet(*group, map_, parts_.registry)) {
+      if (group == nullptr || groups.contains(PgId(group->id()))) continue;
+      if (IsGroupQuiet(*group, map_, parts_.registry)) {
+        groups.emplace(group->id());
+      } else if (group->holds_parts()) {
+        chunk.clear_group();
+        item.has_skipped_parts = true;
+      } else {
         return Status::Error(ErrorCode::kUnavailable, "placement group {} is degraded",
                              group->id());
       }
@@ -71,7 +76,7 @@ class RemovalRound {
 
   void AddToFrames(const ReapItem& item, size_t number) {
     for (const v1::ChunkAddress& chunk : item.chunks) {
-      if (chunk.group() == 0) continue;  // Its group is lost.
+      if (chunk.group() == 0) continue;  // Its group is lost or skipped.
       for (const v1::Member& member : map_.FindGroup(PgId(chunk.group()))->members()) {
         if (member.state() != v1::MEMBER_ACTIVE) continue;
         Frame& frame = frames_[{ServerId(member.server()), item.whole}];
@@ -111,10 +116,14 @@ Result<const v1::PlacementGroup*> AddressChunk(const MapSnapshot& map, const v1:
     return Fail(ErrorCode::kUnavailable, "pool {} has no groups of generation {}", layout.pool(),
                 layout.generation());
   }
-  const PgId id = LocateChunk(groups, layout.seed(), chunk.index());
+  const CodeGeometry code = GeometryOf(pool->code());
+  const auto located = LocateGroups(
+      pool, layout, code.is_coded() ? code.ChunkOfStored(chunk.index()) : chunk.index());
+  const PgId id =
+      located ? located->Of(code.is_coded() ? code.PartOfStored(chunk.index()) : 0) : PgId();
   const v1::PlacementGroup* group = map.FindGroup(id);
   if (group == nullptr) return Fail(ErrorCode::kUnavailable, "placement group {} is degraded", id);
-  if (group->lost()) return nullptr;
+  if (group->lost() || (group->holds_parts() && group->members().empty())) return nullptr;
   chunk.set_group(id.value);
   chunk.set_epoch(group->epoch());
   return group;
@@ -124,6 +133,7 @@ Result<const v1::PlacementGroup*> AddressChunk(const MapSnapshot& map, const v1:
 // when it is about to become active, before the primary answers.
 bool IsGroupQuiet(const v1::PlacementGroup& group, const MapSnapshot& map,
                   const ServerRegistry& registry) {
+  if (group.holds_parts() && !IsActivated(group)) return false;  // It may be decoding the chunk.
   bool any_active = false;
   for (const v1::Member& member : group.members()) {
     const v1::ServerRecord* record = map.FindServer(ServerId(member.server()));

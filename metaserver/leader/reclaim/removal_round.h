@@ -22,10 +22,12 @@ struct ReapItem {
   std::vector<v1::ChunkAddress> chunks;  // Group and epoch are left to the one who sends.
   uint64_t done_before = 0;              // So many chunks of the inode are dealt with already.
   bool complete = false;                 // No chunks come after these.
+  // The round has left out the parts on disks that are away, and has removed the others.
+  bool has_skipped_parts = false;
 };
 
 // Fills in group and epoch, and returns the group. It returns null if that is lost, so that nothing
-// of it is served, nor ever will be.
+// of it is served, nor ever will be. In a coded pool, the index is that of a part.
 Result<const v1::PlacementGroup*> AddressChunk(const MapSnapshot& map, const v1::Layout& layout,
                                                v1::ChunkAddress& chunk);
 

@@ -5,6 +5,7 @@
 
 #include "common/cluster_version.h"
 #include "metaserver/leader/retained/layer_holders.h"
+#include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/trash_rows.h"
 #include "metaserver/runtime/file_groups.h"
@@ -61,12 +62,23 @@ Status CheckPoolIsUnused(const ReadView& view, PoolId pool,
   std::optional<LayerUser> user;
   RETURN_IF_ERROR(
       VisitAllInodes(view, is_wanted, [&](const v1::InodeRecord& inode, const LayerUser& holder) {
-        if (inode.file().layout().pool() == pool.value ||
-            inode.layout_policy().pool() == pool.value) {
-          user = holder;
+        const v1::FilePlacement& placement = inode.file().placement();
+        for (const uint32_t named :
+             {inode.file().layout().pool(), placement.writes().pool(), placement.later_pool(),
+              inode.layout_policy().pool(), inode.layout_policy().later_pool()}) {
+          if (named == pool.value) user = holder;
         }
         return !user;
       }));
+  const auto look = [&](std::string_view key, const v1::LayerRecord& layer) {
+    const bool names_pool =
+        layer.layout().pool() == pool.value || layer.wanted().pool() == pool.value;
+    if (user || !names_pool || layer.state() == v1::LayerRecord::EMPTY) return !user;
+    const auto holders = FindLayerHolders(view, schema::KeyInode(key));
+    if (holders && !holders->empty()) user = holders->front();
+    return !user;
+  };
+  RETURN_IF_ERROR(ScanRows<v1::LayerRecord>(view, schema::kLayerPrefix, look));
   if (!user) return OkStatus();
   const std::string path = PathOfHolder(view, *user);
   return Status::Error(ErrorCode::kNotEmpty, "pool {} is used by {}", pool,
@@ -100,13 +112,18 @@ Status RetireUnusedLostGroups(const ScanParts& parts, const std::function<bool()
   ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts.maps.Get());
   const std::set<PgId> lost = FindLostGroups(*map);
   bool is_used = false;
-  RETURN_IF_ERROR(VisitAllInodes(*parts.state.View(), is_wanted,
-                                 [&](const v1::InodeRecord& inode, const LayerUser&) {
-                                   is_used = FindGroupOfFile(*map, inode.file(), [&](PgId id) {
-                                               return lost.contains(id);
-                                             }).has_value();
-                                   return !is_used;
-                                 }));
+  const auto has_lost_chunk = [&](const LayerSpan& span) {
+    return FindGroupOfChunks(map->FindPool(PoolId(span.layout.pool())), span.layout, span.runs,
+                             [&](PgId id) { return lost.contains(id); })
+        .has_value();
+  };
+  const std::unique_ptr<ReadView> view = parts.state.View();
+  RETURN_IF_ERROR(
+      VisitAllInodes(*view, is_wanted, [&](const v1::InodeRecord& inode, const LayerUser& holder) {
+        const auto spans = ListLayerSpans(*view, holder.id, inode.file());
+        is_used = !spans || std::ranges::any_of(*spans, has_lost_chunk);
+        return !is_used;
+      }));
   if (is_used || lost.empty()) return OkStatus();
   v1::Command command;
   command.mutable_set_pool()->set_pool(kDefaultPool.value);  // The groups may be of any pool.

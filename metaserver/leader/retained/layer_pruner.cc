@@ -4,6 +4,7 @@
 
 #include "common/logging.h"
 #include "metaserver/machine/layers/layer_steps.h"
+#include "metaserver/machine/layers/move_choice.h"
 #include "metaserver/runtime/countdown.h"
 #include "metaserver/runtime/outcome.h"
 #include "namespace/rows/rows.h"
@@ -29,10 +30,11 @@ Result<std::optional<LayerFold>> PlanPruneOf(const ReadView& view, InodeId id, U
     id = InodeId(layer.below());
     ASSIGN_OR_RETURN(layer, LoadLayer(view, id));
   }
-  if (layer.state() != v1::LayerRecord::FROZEN || layer.folded_chunks() > 0) return std::nullopt;
+  if (!IsSettledLayer(layer) || layer.folded_chunks() > 0 || layer.has_code()) return std::nullopt;
   ASSIGN_OR_RETURN(const std::vector<LayerViewer> viewers, FindViewers(view, id, check));
   if (viewers.empty()) return std::nullopt;
-  return MakePrune(id, layer, viewers);
+  std::optional<LayerFold> prune = MakePrune(id, layer, viewers);
+  return prune && prune->fold.has_layout() ? std::nullopt : prune;
 }
 
 }  // namespace

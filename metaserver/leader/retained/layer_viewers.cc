@@ -5,6 +5,7 @@
 
 #include "metaserver/machine/layers/file_layers.h"
 #include "namespace/rows/rows.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -23,6 +24,7 @@ void AddViewedLayer(InodeId id, const Record& record, v1::FoldChunksRequest::Vie
   layer.set_id(id.value);
   layer.set_generation(record.generation());
   *layer.mutable_cuts() = record.cuts();
+  *layer.mutable_place() = PlaceOf(record.layout());
 }
 
 Status AddViewOfFile(const ReadView& view, LayerViewer& viewer) {
@@ -62,7 +64,8 @@ Result<std::vector<LayerViewer>> FindViewers(const ReadView& view, InodeId layer
     ASSIGN_OR_RETURN(const v1::LayerRecord record, LoadLayer(view, id));
     if (id != layer) {
       if (record.has_below_length()) LimitViewer(record.below_length(), viewer.view);
-      if (record.state() == v1::LayerRecord::FROZEN) AddViewedLayer(id, record, viewer.view);
+      const bool is_whole = record.state() == v1::LayerRecord::FROZEN && !record.has_end_chunk();
+      if (is_whole) AddViewedLayer(id, record, viewer.view);
     }
     if (record.users() == 0 || record.users() > rows_left) {
       viewers.push_back(std::move(viewer));
@@ -80,8 +83,11 @@ std::optional<LayerFold> MakePrune(InodeId id, const v1::LayerRecord& layer,
                                    const std::vector<LayerViewer>& viewers) {
   if (std::ranges::any_of(viewers, &LayerViewer::ShowsAll)) return std::nullopt;
   LayerFold prune = MakeLayerFold(id, layer);
-  prune.runs = layer.runs();
-  for (const LayerViewer& viewer : viewers) *prune.fold.add_viewers() = viewer.view;
+  prune.runs = layer.has_end_chunk() ? layer.held() : layer.runs();
+  for (const LayerViewer& viewer : viewers) {
+    v1::FoldChunksRequest::Viewer& added = *prune.fold.add_viewers() = viewer.view;
+    for (v1::BaseLayer& above : *added.mutable_layers()) prune.NotePlace(above);
+  }
   return prune;
 }
 
@@ -115,9 +121,9 @@ std::vector<HiddenBlocks> CountHiddenBlocks(const MapSnapshot& map, const MergeC
   return hidden;
 }
 
-uint32_t CopiesOf(const MapSnapshot& map, const v1::Layout& layout) {
+uint64_t DiskBytesOf(const MapSnapshot& map, const v1::Layout& layout, uint64_t size_bytes) {
   const v1::Pool* pool = map.FindPool(PoolId(layout.pool()));
-  return pool == nullptr ? 1 : pool->copies();
+  return pool == nullptr ? size_bytes : DiskBytesIn(*pool, size_bytes);
 }
 
 }  // namespace cairn

@@ -40,6 +40,7 @@ std::vector<HiddenBlocks> CountHiddenBlocks(const MapSnapshot& map, const MergeC
                                             const std::vector<LayerFold>& prunes,
                                             const std::function<bool()>& is_wanted);
 
-uint32_t CopiesOf(const MapSnapshot& map, const v1::Layout& layout);
+// Returns the size of all copies or parts.
+uint64_t DiskBytesOf(const MapSnapshot& map, const v1::Layout& layout, uint64_t size_bytes);
 
 }  // namespace cairn

@@ -51,7 +51,7 @@ Result<HeldSpace::Bytes> MeasureSnapshotSpace(const ScanParts& parts, const Pace
     const auto hidden =
         CountHiddenBlocks(*map, parts.fold, prunes, [&] { return scan.IsWanted(); });
     for (size_t i = 0; i < prunes.size(); ++i) {
-      held[directories[i]] += hidden[i].size_bytes * CopiesOf(*map, prunes[i].layout);
+      held[directories[i]] += DiskBytesOf(*map, prunes[i].layout, hidden[i].size_bytes);
       if (!hidden[i].is_complete) least[directories[i]] = earlier.Of(directories[i]).value_or(0);
     }
     return OkStatus();

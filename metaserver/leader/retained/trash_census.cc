@@ -36,7 +36,7 @@ class TrashCensus {
     for (size_t i = 0; i < hidden.size(); ++i) {
       File& file = files_[claims_[i].file];
       file.is_measured &= hidden[i].is_complete;
-      const uint64_t bytes = hidden[i].size_bytes * CopiesOf(*map_, prunes_[i].layout);
+      const uint64_t bytes = DiskBytesOf(*map_, prunes_[i].layout, hidden[i].size_bytes);
       file.victim.disk_bytes += bytes / claims_[i].sharers;
       if (claims_[i].sharers == 1) file.own_bytes += bytes;
       if (claims_[i].sharers > 1 && bytes > file.common_bytes) {
@@ -97,7 +97,7 @@ class TrashCensus {
 
     file.entry = *entry;
     file.allocated_bytes =
-        SummaryOf(kept->inode()).allocated_bytes * CopiesOf(*map_, kept->inode().file().layout());
+        DiskBytesOf(*map_, kept->inode().file().layout(), SummaryOf(kept->inode()).allocated_bytes);
     file.stored_bytes = kept->disk_bytes();
     const v1::Pool* pool = map_->FindPool(PoolId(kept->inode().file().layout().pool()));
     if (pool != nullptr) file.victim.disk_class = pool->disk_class();
@@ -110,9 +110,11 @@ class TrashCensus {
     InodeId id(inode.file().layers().base());
     for (int depth = 0; id != InodeId() && depth < kMaxLayersMeasured; ++depth) {
       ASSIGN_OR_RETURN(const v1::LayerRecord layer, LoadLayer(view, id));
+      const v1::Pool* pool = map_->FindPool(PoolId(layer.layout().pool()));
+      if (pool != nullptr) files_.back().victim.disk_class = pool->disk_class();
       if (depth == 0 && layer.users() == 1 && layer.below() == 0) {  // The usual case.
         files_.back().victim.disk_bytes =
-            SummaryOf(inode).allocated_bytes * CopiesOf(*map_, layer.layout());
+            DiskBytesOf(*map_, layer.layout(), SummaryOf(inode).allocated_bytes);
         break;
       }
       ASSIGN_OR_RETURN(std::vector<LayerViewer> others, FindViewers(view, id));

@@ -27,7 +27,7 @@ class ClusterSpace {
   };
   virtual ~ClusterSpace() = default;
   virtual Result<Space> CurrentSpace() const = 0;
-  // It differs only if this pool or the default one has a disk class.
+  // It differs only if this pool or the default one has a disk class, or this one a code.
   virtual Result<Space> SpaceOf(PoolId /*pool*/) const { return CurrentSpace(); }
   // Whether some disk is, and its groups cannot go elsewhere: mounts should not hold writes back.
   virtual bool NearFull() const = 0;
@@ -45,6 +45,8 @@ class PlacementGroups {
   // Adds the versions and the disk latencies, from memory.
   virtual void DescribeServers(bool /*with_addresses*/,
                                v1::ExplainWaitsResponse& /*response*/) const {}
+  // As in RenewSessionResponse.
+  virtual uint64_t ShareLoadRate(SessionId /*session*/, bool /*is_loading*/) { return 0; }
   // As in ListenResponse.
   virtual uint64_t CountPowerLosses() const { return 0; }
   // Returns a page of the map, from memory.

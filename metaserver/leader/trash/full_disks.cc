@@ -69,7 +69,7 @@ bool NeedsRepairs(const ClusterShape& shape, size_t usable_disks) {
   return std::ranges::any_of(*shape.groups, [&](const auto& each) {
     const GroupCopies copies = CountCopies(shape, each.second);
     const size_t possible = std::min<size_t>(copies.wanted, usable_disks);
-    return copies.serving > 0 &&
+    return copies.is_readable() &&
            std::cmp_less(std::ranges::count_if(each.second.members(), stays), possible);
   });
 }

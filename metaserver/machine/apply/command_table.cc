@@ -73,7 +73,13 @@ uint32_t VersionFor(const v1::SetServerCommand& set) {
 }
 
 uint32_t VersionFor(const v1::SetLayoutCommand& set) {
+  if (set.has_later()) return kMovesClusterVersion;
   return set.has_disk_class() ? kDiskClassesClusterVersion : kFirstClusterVersion;
+}
+
+uint32_t VersionFor(const v1::LayerCommand& layer) {
+  const auto moves = [](const auto& step) { return step.kind() >= v1::LayerCommand::BEGIN_MOVE; };
+  return std::ranges::any_of(layer.steps(), moves) ? kMovesClusterVersion : kBooksClusterVersion;
 }
 
 uint32_t VersionFor(const v1::CreateGroupsCommand& create) {
@@ -82,6 +88,7 @@ uint32_t VersionFor(const v1::CreateGroupsCommand& create) {
 }
 
 uint32_t VersionFor(const v1::SetSettingsCommand& set) {
+  if (set.settings().has_moves_paused()) return kMovesClusterVersion;
   return set.settings().has_grace_seconds() ? kLargeMapClusterVersion : kFirstClusterVersion;
 }
 
@@ -208,7 +215,7 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
     case C::kCancelLock:        return Row(CancelLock, 1, kNone, kNoQuota, kNoFreeze,
                                            &c.cancel_lock().id());
     case C::kBreakLock:         return Row(BreakLock, 1, kNone, kNoQuota, kNoFreeze);
-    case C::kLayer:             return Row(RunLayerCommand, kBooksClusterVersion, kNone, kNoQuota,
+    case C::kLayer:             return Row(RunLayerCommand, VersionFor(c.layer()), kNone, kNoQuota,
                                            kNoFreeze);
     case C::kRemoveOrphan:      return Row(RemoveOrphan, 1, kNone, kNoQuota, kNoFreeze);
     case C::kFinishTrim:        return Row(FinishTrim, 1, kNone, kNoQuota, kNoFreeze);

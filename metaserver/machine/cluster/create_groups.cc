@@ -4,6 +4,7 @@
 #include "metaserver/machine/cluster/operations.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/placement/plan_groups.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 
@@ -71,7 +72,9 @@ Result<v1::Outcome> CreateGroups(const v1::Command& command, MetadataTransaction
     return Fail(ErrorCode::kExists, "pool {} already has placement groups", pool_id);
   }
   NewGroups groups(create, create.copies() != 0 ? create.copies() : pool->copies(), txn);
-  if (groups.count() == 0 || groups.count() > static_cast<int>(kMostGroupsOfGeneration)) {
+  const int set_size = static_cast<int>(std::max(GeometryOf(pool->code()).parts(), 1U));
+  if (groups.count() == 0 || groups.count() % set_size != 0 ||
+      groups.count() > static_cast<int>(kMostGroupsOfGeneration)) {
     return Fail(ErrorCode::kInvalidArgument, "invalid number of placement groups: {}",
                 groups.count());
   }
@@ -85,6 +88,7 @@ Result<v1::Outcome> CreateGroups(const v1::Command& command, MetadataTransaction
     group.set_id(state.next_group());
     group.set_pool(pool_id.value);
     group.set_epoch(1);
+    group.set_holds_parts(pool->has_code());
     Activate(group);  // it is empty: there is nothing a member could lack
     group.set_changed_at(state.map_version());
     txn.Put(schema::GroupKey(PgId(group.id())), group);

@@ -6,6 +6,7 @@
 #include "metaserver/machine/rows/add_event.h"
 #include "metaserver/placement/plan_loss.h"
 #include "namespace/pools.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -19,6 +20,22 @@ struct Losses {
   uint32_t doubted = 0;
 };
 
+// Returns whether the other groups of the set keep enough parts to decode this one's.
+Result<bool> CanBeDecodedWithout(ServerId server, const v1::PlacementGroup& group,
+                                 const ReadView& view) {
+  ASSIGN_OR_RETURN(const auto pool, LoadRow<v1::Pool>(view, schema::PoolKey(PoolId(group.pool()))));
+  const std::optional<GroupSet> set = pool ? FindSet(*pool, PgId(group.id())) : std::nullopt;
+  if (!set) return false;
+  uint32_t kept = 0;
+  for (uint32_t position = 0; position < set->code.parts(); ++position) {
+    ASSIGN_OR_RETURN(const auto other,
+                     LoadRow<v1::PlacementGroup>(view, schema::GroupKey(set->At(position))));
+    const auto stays = [&](const v1::Member& member) { return member.server() != server.value; };
+    if (other && std::ranges::any_of(other->activated(), stays)) ++kept;
+  }
+  return kept >= set->code.data_parts;
+}
+
 Result<Losses> LookAtLosses(ServerId server, const MetadataTransaction& txn) {
   Losses losses;
   for (uint32_t number = 1; number < txn.state().next_group(); ++number) {
@@ -27,6 +44,11 @@ Result<Losses> LookAtLosses(ServerId server, const MetadataTransaction& txn) {
     if (!group) continue;
     std::optional<LossPlan> plan = PlanLoss(*group, server);
     if (!plan) continue;
+    if (plan->loss == GroupLoss::kLost && group->holds_parts()) {
+      ASSIGN_OR_RETURN(const bool is_kept, CanBeDecodedWithout(server, *group, txn));
+      if (is_kept) plan->loss = GroupLoss::kNone;
+      plan->next.set_lost(!is_kept);
+    }
     losses.needed += group->lost() ? 0 : 1;
     losses.lost += plan->loss == GroupLoss::kLost ? 1 : 0;
     losses.doubted += plan->loss == GroupLoss::kDoubted ? 1 : 0;

@@ -11,6 +11,7 @@
 #include "metaserver/machine/cluster/recover_appends.h"
 #include "metaserver/machine/feed/feed_writer.h"
 #include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/layers/moved_layers.h"
 #include "metaserver/machine/rows/add_event.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/extenders.h"
@@ -21,9 +22,6 @@
 
 namespace cairn {
 namespace {
-
-// The old cluster has gone through fewer eras than this since the backup.
-constexpr uint64_t kRestoreEraStep = uint64_t{1} << 32;
 
 void AddRestoreEvent(const char* code, std::string text, const v1::Time& time,
                      MetadataTransaction& txn) {
@@ -182,6 +180,8 @@ Status CutRestoredFile(InodeId id, MetadataTransaction& txn) {
 
 Status ReconcileRestore(const v1::RestoreCommand::Reconcile& reconcile, const v1::Time& time,
                         MetadataTransaction& txn) {
+  for (const v1::Pool& pool : reconcile.pools()) RETURN_IF_ERROR(AdoptPool(pool, txn));
+  for (const auto& moved : reconcile.moved()) RETURN_IF_ERROR(AdoptMovedLayers(moved, txn));
   for (const v1::RecoverAppendsCommand& appends : reconcile.appends()) {
     RETURN_IF_ERROR(CommitAppendRecord(appends, time, txn));
   }

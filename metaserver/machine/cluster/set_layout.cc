@@ -1,5 +1,6 @@
 #include "common/disk_class.h"
 #include "metaserver/machine/cluster/operations.h"
+#include "metaserver/placement/layout_pools.h"
 #include "namespace/pools.h"
 #include "namespace/times.h"
 
@@ -7,12 +8,14 @@ namespace cairn {
 namespace {
 
 Status CheckRequest(const v1::SetLayoutCommand& set) {
-  const bool sets_something = set.copies() != 0 || set.chunk_size() != 0 || set.has_disk_class();
+  const bool sets_something =
+      set.copies() != 0 || set.chunk_size() != 0 || set.has_disk_class() || set.has_later();
   if (sets_something == set.inherit()) {
     return Status(ErrorCode::kInvalidArgument,
                   "either set the number of copies or the chunk size, or inherit both");
   }
   RETURN_IF_ERROR(CheckPoolClass(set.disk_class()));
+  RETURN_IF_ERROR(CheckPoolClass(set.later().disk_class()));
   if (set.copies() > kMaxCopies) {
     return Status::Error(ErrorCode::kInvalidArgument,
                          "the number of copies must be 1 to {}, not {}", kMaxCopies, set.copies());
@@ -23,27 +26,20 @@ Status CheckRequest(const v1::SetLayoutCommand& set) {
                        set.chunk_size(), kMinChunkSize, kMaxChunkSize);
 }
 
-v1::Pool NewPool(PoolId id, uint32_t copies, const std::string& disk_class, const v1::Pool& like) {
-  v1::Pool pool;
-  pool.set_id(id.value);
-  pool.set_copies(copies);
-  pool.set_min_active(DefaultMinActive(copies));
-  pool.set_chunk_size(like.chunk_size());
-  pool.set_generation(1);
-  SetClassOf(pool, disk_class);
-  return pool;
-}
-
-// The first pool with these copies and class; pools are numbered without gaps. One that is made now
-// gets its groups on first use.
-Result<PoolId> PoolFor(uint32_t copies, const std::string& disk_class, MetadataTransaction& txn) {
+// Returns the first pool of this kind; pools are numbered without gaps. One that is made now gets
+// its groups on first use.
+Result<PoolId> PoolFor(v1::Pool wanted, MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(const auto first, LoadRow<v1::Pool>(txn, schema::PoolKey(kDefaultPool)));
   if (!first) return Fail(ErrorCode::kInternal, "pool {} does not exist", kDefaultPool);
   for (PoolId id = kDefaultPool;; id = PoolId(id.value + 1)) {
     ASSIGN_OR_RETURN(const auto pool, LoadRow<v1::Pool>(txn, schema::PoolKey(id)));
-    if (pool && pool->copies() == copies && pool->disk_class() == disk_class) return id;
+    if (pool && IsSameKindOfPool(*pool, wanted)) return id;
     if (pool) continue;
-    txn.Put(schema::PoolKey(id), NewPool(id, copies, disk_class, *first));
+    wanted.set_id(id.value);
+    wanted.set_min_active(DefaultMinActive(wanted.copies()));
+    wanted.set_chunk_size(first->chunk_size());
+    wanted.set_generation(1);
+    txn.Put(schema::PoolKey(id), wanted);
     txn.mutable_state().set_map_version(txn.state().map_version() + 1);
     return id;
   }
@@ -52,15 +48,27 @@ Result<PoolId> PoolFor(uint32_t copies, const std::string& disk_class, MetadataT
 Status ChangePolicy(const v1::SetLayoutCommand& set, v1::LayoutPolicy& policy,
                     MetadataTransaction& txn) {
   if (policy.pool() == 0) policy.set_pool(kDefaultPool.value);
+  ASSIGN_OR_RETURN(const auto writes, LoadRow<v1::Pool>(txn, schema::PoolKey(PoolOf(policy))));
+  if (!writes) return Status::Error(ErrorCode::kInternal, "pool {} does not exist", policy.pool());
+  ASSIGN_OR_RETURN(const auto later,
+                   LoadRow<v1::Pool>(txn, schema::PoolKey(PoolId(policy.later_pool()))));
   if (set.chunk_size() != 0) policy.set_chunk_size(set.chunk_size());
-  if (set.copies() == 0 && !set.has_disk_class()) return OkStatus();
-  ASSIGN_OR_RETURN(const auto now, LoadRow<v1::Pool>(txn, schema::PoolKey(PoolOf(policy))));
-  if (!now) return Status::Error(ErrorCode::kInternal, "pool {} does not exist", policy.pool());
-  const uint32_t copies = set.copies() != 0 ? set.copies() : now->copies();
-  const std::string& disk_class = set.has_disk_class() ? set.disk_class() : now->disk_class();
-  if (copies == now->copies() && disk_class == now->disk_class()) return OkStatus();
-  ASSIGN_OR_RETURN(const PoolId pool, PoolFor(copies, disk_class, txn));
-  policy.set_pool(pool.value);
+  ASSIGN_OR_RETURN(const LayoutPools wanted,
+                   ChangeLayoutPools({*writes, later}, set, ChunkSizeOf(policy, *writes)));
+  if (!IsSameKindOfPool(wanted.writes, *writes)) {
+    ASSIGN_OR_RETURN(const PoolId pool, PoolFor(wanted.writes, txn));
+    policy.set_pool(pool.value);
+  }
+  if (!wanted.later) {
+    policy.clear_later_pool();
+    policy.clear_after_seconds();
+    return OkStatus();
+  }
+  if (!later) policy.set_after_seconds(kDefaultIdleSeconds);
+  if (set.later().has_after_seconds()) policy.set_after_seconds(set.later().after_seconds());
+  if (later && IsSameKindOfPool(*wanted.later, *later)) return OkStatus();
+  ASSIGN_OR_RETURN(const PoolId pool, PoolFor(*wanted.later, txn));
+  policy.set_later_pool(pool.value);
   return OkStatus();
 }
 

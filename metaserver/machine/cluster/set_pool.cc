@@ -36,6 +36,9 @@ void SetCopies(const v1::SetPoolCommand& set, v1::Pool& pool) {
 }
 
 Status SetRedundancy(const v1::SetPoolCommand& set, v1::Pool& pool) {
+  if (pool.has_code() && set.copies() != 0) {
+    return Status::Error(ErrorCode::kInvalidArgument, "pool {} is erasure-coded", pool.id());
+  }
   const uint32_t copies = set.copies() != 0 ? set.copies() : pool.copies();
   if (set.copies() > kMaxCopies) {
     return Status::Error(ErrorCode::kInvalidArgument,

@@ -116,7 +116,7 @@ class TreeGrowth {
         return AddName(directory, entry.name, InodeId(schema::KeyNumber(*known)));
       }
     }
-    if (lost_data_.HasLostData(entry.inode.file())) {
+    if (lost_data_.HasLostData(entry.inode)) {
       if (job_.lost_files() == 0) job_.set_first_lost_file(PathOf(directory, entry.name));
       job_.set_lost_files(job_.lost_files() + 1);
     }

@@ -109,6 +109,9 @@ Result<v1::InodeRecord> InodeCopier::Copy(const SourceEntry& source,
     copy.set_is_database(source.inode.is_database());
     if (order_.relinks() && HasWholePages(from.size())) RecordFormerInodes(source.inode, copy);
     *copy.mutable_file()->mutable_layout() = source.inode.file().layout();
+    if (source.inode.file().has_placement()) {
+      *copy.mutable_file()->mutable_placement() = source.inode.file().placement();
+    }
     // Without chunks to share, copies need not lie where their source does.
     copy.mutable_file()->mutable_layout()->set_seed(MixBits(id.value));
     RETURN_IF_ERROR(ShareBytes(source.inode, from.size(), copy, txn));

@@ -1,9 +1,11 @@
 // Finds the files of a job that cannot be read, because a placement group was given up. Pure.
 #pragma once
 
+#include <algorithm>
 #include <map>
 
 #include "common/cluster_version.h"
+#include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/placement/file_groups.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
@@ -16,12 +18,18 @@ class LostDataCheck {
  public:
   explicit LostDataCheck(const MetadataTransaction& txn) : txn_(txn) {}
 
-  bool HasLostData(const v1::FileMap& file) {
+  bool HasLostData(const v1::InodeRecord& inode) {
+    const v1::FileMap& file = inode.file();
     if (file.runs().empty() || txn_.state().cluster_version() < kInPlaceRestoreClusterVersion)
       return false;
-    const auto [pool, is_new] = pools_.try_emplace(PoolId(file.layout().pool()));
-    if (is_new) pool->second = LoadOrEmpty<v1::Pool>(schema::PoolKey(pool->first));
-    return FindGroupOfFile(&pool->second, file, [this](PgId id) { return IsLost(id); }).has_value();
+    const auto spans = ListLayerSpans(txn_, InodeId(inode.attributes().inode()), file);
+    return spans && std::ranges::any_of(*spans, [this](const LayerSpan& span) {
+             const auto [pool, is_new] = pools_.try_emplace(PoolId(span.layout.pool()));
+             if (is_new) pool->second = LoadOrEmpty<v1::Pool>(schema::PoolKey(pool->first));
+             return FindGroupOfChunks(&pool->second, span.layout, span.runs,
+                                      [this](PgId id) { return IsLost(id); })
+                 .has_value();
+           });
   }
 
  private:

@@ -111,7 +111,7 @@ Status CopyAtOnce(const v1::Command& command, TreeSource& source, const SourceEn
   RETURN_IF_ERROR(job.order().is_in_place() ? ReplaceWithFile(command, copy, job, txn)
                                             : PlaceResult(copy, command.time(), job, txn));
   source.NoteCopy(top, InodeId(copy.attributes().inode()), txn);
-  if (LostDataCheck(txn).HasLostData(file)) job.set_lost_files(1);
+  if (LostDataCheck(txn).HasLostData(top.inode)) job.set_lost_files(1);
   job.set_state(TreeJob::ENDED);
   job.set_is_instant(true);
   job.set_done_inodes(1);

@@ -4,12 +4,14 @@
 #include <optional>
 
 #include "common/cluster_version.h"
+#include "metaserver/machine/layers/move_wishes.h"
 #include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/operations/file_cuts.h"
 #include "namespace/operations/sparse_chunks.h"
 #include "namespace/runs.h"
 #include "namespace/snapshot_ids.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -81,6 +83,10 @@ Status WriteFrozenLayer(const v1::InodeRecord& stored, const v1::InodeRecord* ne
   const bool may_be_pruned =
       layer.below() != 0 && txn.state().cluster_version() >= kRetainedSpaceClusterVersion;
   if (has_tokens || may_be_pruned) AwaitTokens(layer, txn);
+  if (txn.state().cluster_version() >= kMovesClusterVersion) {
+    layer.set_shown_bytes(AllocatedBytes(file, stored.attributes().size()));
+    InheritWish(stored, top, layer, txn);
+  }
   StoreLayer(top, layer, txn);
   return AddLayerUser(InodeId(layer.below()), {LayerUser::Kind::kLayer, top}, txn);
 }
@@ -121,6 +127,43 @@ Status EraseTopLayerRow(const v1::InodeRecord& file, MetadataTransaction& txn) {
   return OkStatus();
 }
 
+void AddBase(InodeId id, v1::LayerRecord& layer, const v1::FileLayers& link,
+             v1::TokenClaims& claims) {
+  if (IsSpentLayer(layer) || (layer.has_end_chunk() && layer.end_chunk() == 0)) return;
+  v1::BaseLayer& base = *claims.add_bases();
+  base.set_id(id.value);
+  base.set_generation(layer.generation());
+  base.set_first_chunk(layer.folded_chunks());
+  base.mutable_cuts()->Swap(layer.mutable_cuts());
+  if (link.has_base_length()) base.set_length(link.base_length());
+  if (layer.has_end_chunk()) base.set_end_chunk(layer.end_chunk());
+  if (!IsSamePlace(layer.layout(), claims.layout()))
+    *base.mutable_place() = PlaceOf(layer.layout());
+}
+
+// A token names either the places of all layers or none.
+void CompletePlaces(const v1::FileMap& file, v1::TokenClaims& claims) {
+  const auto is_moved = [](const auto& base) { return base.has_place() || base.has_end_chunk(); };
+  if (!file.has_placement() && std::ranges::none_of(claims.bases(), is_moved)) {
+    return claims.clear_layout();
+  }
+  for (v1::BaseLayer& base : *claims.mutable_bases()) {
+    if (!base.has_place()) *base.mutable_place() = PlaceOf(file.layout());
+  }
+}
+
+// Nothing else would look at a base that stays frozen for good.
+void MarkBaseIfResized(const v1::InodeRecord& stored, const v1::InodeRecord& next,
+                       MetadataTransaction& txn) {
+  const v1::FileLayers& layers = next.file().layers();
+  if (!next.file().has_placement() || layers.base() == 0) return;
+  const bool is_cut =
+      layers.has_base_length() && layers.base_length() != stored.file().layers().base_length();
+  if (is_cut || !IsSamePlace(DestinationOf(stored), DestinationOf(next))) {
+    MarkLayer(InodeId(layers.base()), txn);
+  }
+}
+
 }  // namespace
 
 InodeId TopLayerOf(InodeId inode, const v1::FileMap& file) {
@@ -131,7 +174,9 @@ Status DescribeLayers(const ReadView& view, InodeId inode, const v1::FileMap& fi
                       v1::TokenClaims& claims) {
   const bool is_past = IsInSnapshot(inode);
   claims.set_era(file.write_era());
+  if (file.has_placement()) *claims.mutable_layout() = file.layout();
   if (!file.has_layers() && !is_past) return OkStatus();
+  *claims.mutable_layout() = file.layout();
   const v1::FileLayers& layers = file.layers();
   bool only_reads = is_past;
   if (is_past || layers.base() != 0) {
@@ -154,18 +199,28 @@ Status DescribeLayers(const ReadView& view, InodeId inode, const v1::FileMap& fi
                            inode);
     }
     ASSIGN_OR_RETURN(v1::LayerRecord layer, LoadLayer(view, InodeId(link.base())));
-    if (layer.state() != v1::LayerRecord::FOLDED && layer.state() != v1::LayerRecord::EMPTY) {
-      v1::BaseLayer& base = *claims.add_bases();
-      base.set_id(link.base());
-      base.set_generation(layer.generation());
-      base.set_first_chunk(layer.folded_chunks());
-      base.mutable_cuts()->Swap(layer.mutable_cuts());
-      if (link.has_base_length()) base.set_length(link.base_length());
-    }
+    AddBase(InodeId(link.base()), layer, link, claims);
     link.set_base(layer.below());
     if (layer.has_below_length()) LimitBase(layer.below_length(), link);
   }
+  CompletePlaces(file, claims);
   return OkStatus();
+}
+
+Result<std::vector<LayerSpan>> ListLayerSpans(const ReadView& view, InodeId inode,
+                                              const v1::FileMap& file) {
+  std::vector<LayerSpan> spans;
+  v1::TokenClaims claims;
+  RETURN_IF_ERROR(DescribeLayers(view, inode, file, claims));
+  const InodeId top = claims.has_top() ? InodeId(claims.top()) : inode;
+  if (top != InodeId()) spans.push_back({top, file.layout(), file.runs()});
+  for (const v1::BaseLayer& base : claims.bases()) {
+    LayerSpan& span = spans.emplace_back(
+        LayerSpan{InodeId(base.id()), file.layout(), RunsFrom(file.runs(), base.first_chunk())});
+    if (base.has_place()) span.layout = LayoutIn(base.place(), file.layout());
+    if (base.has_end_chunk()) CutRuns(span.runs, base.end_chunk());
+  }
+  return spans;
 }
 
 bool IsPreparedForWrite(InodeId inode, const v1::FileMap& file, const v1::Books& books) {
@@ -187,6 +242,8 @@ Result<bool> PrepareWrite(v1::InodeRecord& file, MetadataTransaction& txn) {
   layer.set_inode(inode.value);
   StoreLayer(top, layer, txn);
   file.mutable_file()->mutable_layers()->set_top(top.value);
+  *file.mutable_file()->mutable_layout() =
+      LayoutIn(WritePlaceOf(file.file()), file.file().layout());
   file.mutable_file()->set_generation(file.file().generation() + 1);
   txn.StoreInode(file);
   return true;
@@ -277,7 +334,10 @@ Status FollowLayers(const v1::InodeRecord* stored, v1::InodeRecord* next,
                     MetadataTransaction& txn) {
   if (stored != nullptr && next != nullptr && next->file().has_layers()) {
     ApplyNewCutsToBase(*stored, *next);
+    MarkBaseIfResized(*stored, *next, txn);
   }
+  FollowFileTimer(stored, next,
+                  next == nullptr ? InodeId() : TopLayerOf(NumberOfFile(*next), next->file()), txn);
   if (stored != nullptr && next == nullptr) RETURN_IF_ERROR(EraseTopLayerRow(*stored, txn));
   const InodeId before(stored == nullptr ? 0 : stored->file().layers().base());
   const InodeId after(next == nullptr ? 0 : next->file().layers().base());

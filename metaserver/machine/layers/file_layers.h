@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "cairn/v1/command.pb.h"
 #include "metaserver/machine/rows/layer_rows.h"
+#include "namespace/runs.h"
 
 namespace cairn {
 
@@ -15,10 +17,20 @@ inline constexpr int kMostLayersToClone = 64;
 // are trimmed and removed with it. REQUIRES: it is a live file.
 InodeId TopLayerOf(InodeId inode, const v1::FileMap& file);
 
-// Sets `era`, `top` and `bases`. It reads no row for a live file without `layers`, and otherwise
-// `file` must come from `view`. A file in a snapshot gets no top.
+// Sets `era`, `top`, `bases` and `layout`. It reads no row for a live file without `layers`, and
+// otherwise `file` must come from `view`. A file in a snapshot gets no top.
 Status DescribeLayers(const ReadView& view, InodeId inode, const v1::FileMap& file,
                       v1::TokenClaims& claims);
+
+// A layer of a file, and the chunks of the file that a read may look for in it.
+struct LayerSpan {
+  InodeId id;
+  v1::Layout layout;
+  ChunkRuns runs;
+};
+// The highest layer comes first.
+Result<std::vector<LayerSpan>> ListLayerSpans(const ReadView& view, InodeId inode,
+                                              const v1::FileMap& file);
 
 // Only a prepared file can be written, because only its tokens are of the present era.
 bool IsPreparedForWrite(InodeId inode, const v1::FileMap& file, const v1::Books& books);
@@ -49,7 +61,7 @@ Status FreezeTopLayer(v1::InodeRecord& file, MetadataTransaction& txn);
 Result<bool> HasWriter(const ReadView& view, InodeId file);
 
 // This is the last observer of each change of a regular file. It applies new cuts to the
-// base, and keeps the file among the users of that.
+// base, keeps the file among the users of that, and sets its move timer.
 Status FollowLayers(const v1::InodeRecord* stored, v1::InodeRecord* next, MetadataTransaction& txn);
 
 }  // namespace cairn

@@ -5,9 +5,14 @@
 #include <utility>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/layers/layer_links.h"
+#include "metaserver/machine/layers/move_steps.h"
+#include "metaserver/machine/layers/move_wishes.h"
 #include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/runs.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -15,58 +20,65 @@ namespace {
 using LayerStep = v1::LayerCommand::Step;
 using StepKind = v1::LayerCommand;
 
-// The layer or the file that alone uses a layer.
-struct SoleUser {
-  LayerUser user;
-  std::optional<v1::LayerRecord> layer;
-  std::optional<v1::InodeRecord> file;
-};
-
-// It is empty if a snapshot or the trash uses the layer, or more than one.
-Result<SoleUser> FindSoleUser(const ReadView& view, InodeId id, const v1::LayerRecord& layer) {
-  SoleUser sole;
-  if (layer.users() != 1 && !MetaBugIs(MetaBug::kFoldsSharedLayer)) return sole;
-  ASSIGN_OR_RETURN(const std::vector<LayerUser> users, FindLayerUsers(view, id, 1));
-  if (users.empty()) return sole;
-  sole.user = users.front();
-  if (sole.user.kind == LayerUser::Kind::kLayer) {
-    ASSIGN_OR_RETURN(sole.layer, LoadLayer(view, sole.user.id));
-  } else if (sole.user.kind == LayerUser::Kind::kFile) {
-    ASSIGN_OR_RETURN(sole.file, LoadRegularFile(view, sole.user.id));
-  }
-  return sole;
-}
-
-Result<bool> IsBeingCopiedDown(const ReadView& view, InodeId id, const v1::LayerRecord& layer) {
-  if (layer.below() == 0) return false;
-  ASSIGN_OR_RETURN(const v1::LayerRecord below, LoadLayer(view, InodeId(layer.below())));
-  return below.folds_from() == id.value;
-}
-
-// Cuts that were pending when the layer was frozen are trimmed first, in a fold of their own.
-Status PlanForFrozenLayer(const ReadView& view, InodeId id, LayerPlan& plan) {
-  if (plan.layer.released_chunks() < plan.layer.folded_chunks()) {
-    plan.step.set_kind(StepKind::RELEASE);
-    return OkStatus();
-  }
-  ASSIGN_OR_RETURN(const bool is_copied, IsBeingCopiedDown(view, id, plan.layer));
-  ASSIGN_OR_RETURN(const SoleUser sole, FindSoleUser(view, id, plan.layer));
-  if (is_copied || (!sole.layer && !sole.file)) return OkStatus();
-  if (!plan.layer.cuts().empty()) {
-    plan.step.set_kind(StepKind::BEGIN_FOLD);
-  } else if (sole.layer && sole.layer->state() == v1::LayerRecord::FROZEN) {
+// Cuts that were pending when the layer was frozen are trimmed first, in a fold of their own. Only
+// replicas change in place, and only layers of the same groups are folded together.
+void PlanFold(const SoleUser& sole, LayerPlan& plan) {
+  const v1::Layout& layout = plan.layer.layout();
+  if (plan.layer.has_code() || (!sole.layer && !sole.file)) return;
+  if (!plan.layer.cuts().empty()) return plan.step.set_kind(StepKind::BEGIN_FOLD);
+  if (sole.layer) {
+    if (!IsSettledLayer(*sole.layer) || !IsSamePlace(sole.layer->layout(), layout)) return;
     plan.step.set_kind(StepKind::BEGIN_FOLD);
     plan.upper = sole.user.id;
     plan.upper_layer = *sole.layer;
     plan.after_era = std::max(plan.after_era, sole.layer->after_era());
     plan.after_fence = std::max(plan.after_fence, sole.layer->after_fence());
-  } else if (sole.file && sole.file->file().layers().top() != 0) {
+    return;
+  }
+  const v1::FileMap& file = sole.file->file();
+  if (file.layers().top() != 0) {
+    if (!IsSamePlace(file.layout(), layout)) return;
     plan.step.set_kind(StepKind::FREEZE);
     plan.step.set_id(sole.user.id.value);
-  } else if (sole.file) {
-    const bool is_limited = sole.file->file().layers().has_base_length();
-    plan.step.set_kind(is_limited ? StepKind::BEGIN_FOLD : StepKind::THAW);
+  } else if (file.layers().has_base_length()) {
+    plan.step.set_kind(StepKind::BEGIN_FOLD);
+  } else if (IsSamePlace(WritePlaceOf(file), layout) || MetaBugIs(MetaBug::kThawsInAnyPool)) {
+    plan.step.set_kind(StepKind::THAW);
   }
+}
+
+// The sources of a move lose their chunks from the lowest up. So a restore never finds the blocks
+// of a lower source without those that hide them (rule E10).
+Status PlanRemovalOfChunks(const ReadView& view, StepKind::Kind kind, LayerPlan& plan) {
+  if (plan.layer.moves_to() != 0) {
+    ASSIGN_OR_RETURN(const v1::LayerRecord below, LoadLayer(view, InodeId(plan.layer.below())));
+    const bool has_moved_chunks =
+        below.state() == v1::LayerRecord::FOLDED || below.released_chunks() < below.folded_chunks();
+    if (below.moves_to() == plan.layer.moves_to() && has_moved_chunks) return OkStatus();
+  }
+  plan.step.set_kind(kind);
+  return OkStatus();
+}
+
+Status PlanForFrozenLayer(const ReadView& view, InodeId id, LayerPlan& plan) {
+  if (plan.layer.released_chunks() < plan.layer.folded_chunks()) {
+    return PlanRemovalOfChunks(view, StepKind::RELEASE, plan);
+  }
+  ASSIGN_OR_RETURN(const bool is_copied, IsBeingCopiedDown(view, id, plan.layer));
+  if (is_copied || plan.layer.moves_to() != 0) return OkStatus();
+  ASSIGN_OR_RETURN(const SoleUser sole, FindSoleUser(view, id, plan.layer));
+  ASSIGN_OR_RETURN(plan.move, ChooseMove(view, id, plan.layer, sole));
+  plan.move.sources.empty() ? PlanFold(sole, plan) : plan.step.set_kind(StepKind::BEGIN_MOVE);
+  return OkStatus();
+}
+
+// The steps of a move carry its cursor as their version. It ends when nobody shows its sources.
+Status PlanForMovingLayer(const ReadView& view, LayerPlan& plan) {
+  if (plan.layer.sources().empty()) return {ErrorCode::kCorruption, "a move has no source"};
+  ASSIGN_OR_RETURN(const auto highest, FindLayer(view, InodeId(plan.layer.sources(0))));
+  if (!highest || highest->users() == 0) return OkStatus();
+  plan.step.set_kind(StepKind::END_MOVE);
+  plan.step.set_version(plan.layer.end_chunk());
   return OkStatus();
 }
 
@@ -82,8 +94,9 @@ Status PlanForUsedLayer(const ReadView& view, InodeId id, LayerPlan& plan) {
       return OkStatus();
     }
     case v1::LayerRecord::FOLDED:
-      plan.step.set_kind(StepKind::EMPTY);
-      return OkStatus();
+      return PlanRemovalOfChunks(view, StepKind::EMPTY, plan);
+    case v1::LayerRecord::MOVING:
+      return PlanForMovingLayer(view, plan);
     default:
       break;
   }
@@ -92,36 +105,11 @@ Status PlanForUsedLayer(const ReadView& view, InodeId id, LayerPlan& plan) {
   return OkStatus();
 }
 
-// The file shows the same bytes as before, so no snapshot has to save it and no mount to hear of
-// it.
-Status ChangeFileLayers(const v1::InodeRecord& stored, const v1::FileLayers& layers,
-                        MetadataTransaction& txn) {
-  v1::InodeRecord next = stored;
-  *next.mutable_file()->mutable_layers() = layers;
-  RETURN_IF_ERROR(FollowLayers(&stored, &next, txn));
-  txn.StoreName(next);
-  return OkStatus();
-}
-
 Status EraseLayer(InodeId id, const v1::LayerRecord& layer, MetadataTransaction& txn) {
   txn.Erase(schema::LayerKey(id));
   txn.Erase(schema::LayerMarkKey(id));
+  if (layer.due_ms() != 0) txn.Erase(schema::MoveTimerKey(layer.due_ms(), true, id));
   return RemoveLayerUser(InodeId(layer.below()), {LayerUser::Kind::kLayer, id}, txn);
-}
-
-// What the user does not show of the layer becomes a cut of it. A user with a limit has a later
-// generation than the layer, unless a restore has raised that.
-void TurnLimitIntoCut(uint64_t length, uint64_t generation, v1::LayerRecord& layer) {
-  layer.set_generation(std::max(generation, layer.generation() + 1));
-  if (MetaBugIs(MetaBug::kFoldIgnoresLimit)) return;
-  v1::Cut& cut = *layer.add_cuts();
-  cut.set_generation(layer.generation());
-  cut.set_length(length);
-  const uint32_t chunk_size = layer.layout().chunk_size();
-  CutRuns(*layer.mutable_required(), (length + chunk_size - 1) / chunk_size);
-  if (layer.below() == 0) return;
-  layer.set_below_length(layer.has_below_length() ? std::min(layer.below_length(), length)
-                                                  : length);
 }
 
 Status BeginFold(InodeId id, LayerPlan& plan, MetadataTransaction& txn) {
@@ -159,6 +147,16 @@ Status AdvanceFold(uint64_t cursor, LayerPlan& plan, MetadataTransaction& txn) {
   return OkStatus();
 }
 
+// A wish that is due has been ordered, and outlasts one that is not.
+void PassWishDown(InodeId id, LayerPlan& plan, MetadataTransaction& txn) {
+  v1::LayerRecord& upper = plan.upper_layer;
+  if (upper.has_wanted() && !HasDueWish(plan.layer)) {
+    SetWish(id, plan.layer, upper.wanted(), upper.due_ms(), txn);
+    plan.layer.set_compares_replicas(upper.compares_replicas());
+  }
+  ClearWish(plan.upper, upper, txn);
+}
+
 // A deposed leader may still be folding. The next era stops that, before anything else happens
 // here.
 void EndFold(InodeId id, LayerPlan& plan, MetadataTransaction& txn) {
@@ -166,6 +164,9 @@ void EndFold(InodeId id, LayerPlan& plan, MetadataTransaction& txn) {
   if (plan.upper != InodeId()) {
     *layer.mutable_required() = plan.upper_layer.required();
     layer.set_inode(plan.upper_layer.inode());
+    layer.set_shown_bytes(plan.upper_layer.shown_bytes());
+    layer.clear_stored_bytes();
+    PassWishDown(id, plan, txn);
     plan.upper_layer.set_state(v1::LayerRecord::FOLDED);
     plan.upper_layer.clear_required();
     AwaitTokens(plan.upper_layer, txn);
@@ -216,11 +217,48 @@ Status ThawLayer(InodeId id, const v1::LayerRecord& layer, MetadataTransaction& 
   return OkStatus();
 }
 
+// The source above may have waited for this.
+Status EndRemovalOfChunks(InodeId id, StepKind::Kind kind, v1::LayerRecord& layer,
+                          MetadataTransaction& txn) {
+  if (layer.moves_to() != 0) {
+    ASSIGN_OR_RETURN(const SoleUser sole, FindSoleUser(txn, id, layer));
+    if (sole.layer && sole.layer->moves_to() == layer.moves_to()) MarkLayer(sole.user.id, txn);
+  }
+  if (kind == StepKind::RELEASE) {
+    layer.set_released_chunks(layer.folded_chunks());
+  } else {
+    layer.set_state(v1::LayerRecord::EMPTY);
+    layer.clear_runs();
+    layer.clear_cuts();
+    layer.clear_moves_to();
+  }
+  StoreLayer(id, layer, txn);
+  return OkStatus();
+}
+
+// A new destination or a lost user marks only one layer, but also concerns those that it alone
+// shows.
+Status RestLayer(InodeId id, v1::LayerRecord layer, MetadataTransaction& txn) {
+  txn.Erase(schema::LayerMarkKey(id));
+  if (txn.state().cluster_version() < kMovesClusterVersion) return OkStatus();
+  for (size_t depth = 0; depth < kMaxMoveSources; ++depth) {
+    if (layer.users() != 1 || layer.below() == 0 || !IsSettledLayer(layer)) break;
+    const InodeId below(layer.below());
+    ASSIGN_OR_RETURN(LayerPlan lower, PlanLayerStep(txn, below));
+    if (lower.step.kind() == StepKind::BEGIN_MOVE) MarkLayer(below, txn);
+    if (lower.step.kind() != StepKind::REST) break;
+    layer = std::move(lower.layer);
+  }
+  return OkStatus();
+}
+
 // The steps of this file return kBusy before they change anything.
 Status RunStepOfLayer(const LayerStep& step, MetadataTransaction& txn) {
   const InodeId id(step.id());
   ASSIGN_OR_RETURN(LayerPlan plan, PlanLayerStep(txn, id));
-  const auto kind = step.kind() == StepKind::ADVANCE ? StepKind::END_FOLD : step.kind();
+  auto kind = step.kind();
+  if (kind == StepKind::ADVANCE) kind = StepKind::END_FOLD;
+  if (kind == StepKind::ADVANCE_MOVE) kind = StepKind::END_MOVE;
   if (plan.step.kind() != kind || plan.step.version() != step.version()) {
     return Status::Error(ErrorCode::kBusy, "layer {} has changed since the step was planned", id);
   }
@@ -235,22 +273,19 @@ Status RunStepOfLayer(const LayerStep& step, MetadataTransaction& txn) {
     case StepKind::ADVANCE:
       return AdvanceFold(step.cursor(), plan, txn);
     case StepKind::RELEASE:
-      plan.layer.set_released_chunks(plan.layer.folded_chunks());
-      StoreLayer(id, plan.layer, txn);
-      return OkStatus();
     case StepKind::EMPTY:
-      plan.layer.set_state(v1::LayerRecord::EMPTY);
-      plan.layer.clear_runs();
-      plan.layer.clear_cuts();
-      StoreLayer(id, plan.layer, txn);
-      return OkStatus();
+      return EndRemovalOfChunks(id, kind, plan.layer, txn);
+    case StepKind::BEGIN_MOVE:
+      return BeginMove(plan.move, txn);
+    case StepKind::ADVANCE_MOVE:
+    case StepKind::END_MOVE:
+      return AdvanceMove(step, plan.layer, txn);
     case StepKind::SPLICE:
       return SpliceLayer(id, plan.layer, txn);
     case StepKind::THAW:
       return ThawLayer(id, plan.layer, txn);
     default:
-      txn.Erase(schema::LayerMarkKey(id));
-      return OkStatus();
+      return RestLayer(id, std::move(plan.layer), txn);
   }
 }
 
@@ -275,6 +310,27 @@ Status RunStepOfFile(const v1::Command& command, const LayerStep& step, Metadata
   return OkStatus();
 }
 
+Status RunLayerStep(const v1::Command& command, const LayerStep& step, MetadataTransaction& txn) {
+  switch (step.kind()) {
+    case StepKind::RAISE_ERA:
+      return OkStatus();
+    case StepKind::PREPARE_WRITE:
+    case StepKind::FREEZE:
+      return RunStepOfFile(command, step, txn);
+    case StepKind::PLACE_FILE:
+      return PlaceFile(InodeId(step.id()), step.placement(), txn);
+    case StepKind::PLACE_LAYER:
+      return PlaceLayer(InodeId(step.id()), step.place(), txn);
+    case StepKind::FILE_DUE:
+    case StepKind::POSTPONE_FILE:
+      return FireFileTimer(command, step, txn);
+    case StepKind::LAYER_DUE:
+      return FireLayerTimer(step, txn);
+    default:
+      return RunStepOfLayer(step, txn);
+  }
+}
+
 }  // namespace
 
 Result<LayerPlan> PlanLayerStep(const ReadView& view, InodeId layer) {
@@ -293,7 +349,8 @@ Result<LayerPlan> PlanLayerStep(const ReadView& view, InodeId layer) {
     RETURN_IF_ERROR(PlanForUsedLayer(view, layer, plan));
   }
   const auto kind = plan.step.kind();
-  if (kind == StepKind::REST || kind == StepKind::SPLICE || kind == StepKind::FREEZE) {
+  if (kind == StepKind::REST || kind == StepKind::SPLICE || kind == StepKind::FREEZE ||
+      kind == StepKind::BEGIN_MOVE) {
     plan.after_era = plan.after_fence = 0;  // These touch no chunk.
   }
   return plan;
@@ -305,17 +362,13 @@ Result<v1::Outcome> RunLayerCommand(const v1::Command& command, MetadataTransact
   }
   bool raises_era = false;
   for (const LayerStep& step : command.layer().steps()) {
-    Status status;
-    if (step.kind() == StepKind::PREPARE_WRITE || step.kind() == StepKind::FREEZE) {
-      status = RunStepOfFile(command, step, txn);
-    } else if (step.kind() != StepKind::RAISE_ERA) {
-      status = RunStepOfLayer(step, txn);
-    }
+    const Status status = RunLayerStep(command, step, txn);
     const bool is_late =
         status.code() == ErrorCode::kBusy || status.code() == ErrorCode::kStaleHandle;
     if (is_late && command.layer().steps_size() > 1) continue;
     RETURN_IF_ERROR(status);
-    raises_era |= step.kind() == StepKind::RAISE_ERA || step.kind() == StepKind::FREEZE;
+    raises_era |= step.kind() == StepKind::RAISE_ERA || step.kind() == StepKind::FREEZE ||
+                  step.kind() == StepKind::FILE_DUE;
   }
   if (raises_era) RaiseEra(command.layer().with_sync(), txn);
   v1::Outcome outcome;

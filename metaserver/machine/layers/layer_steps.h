@@ -10,12 +10,15 @@
 //   SPLICE      it is empty, and has one such user
 //   THAW        its one user is a file without a top
 //   FREEZE      its one user is a file with a top       recall that file
+//   BEGIN_MOVE  move_choice.h has chosen a move
+//   END_MOVE    it is the new layer of a move           store the chunks of its sources in it
 //   REST        otherwise
 #pragma once
 
 #include <cstdint>
 
 #include "cairn/v1/command.pb.h"
+#include "metaserver/machine/layers/move_choice.h"
 #include "metaserver/machine/rows/layer_rows.h"
 
 namespace cairn {
@@ -28,6 +31,7 @@ struct LayerPlan {
   v1::LayerRecord layer;
   InodeId upper;  // It is 0 if END_FOLD only trims.
   v1::LayerRecord upper_layer;
+  MoveChoice move;  // For BEGIN_MOVE.
 };
 
 Result<LayerPlan> PlanLayerStep(const ReadView& view, InodeId layer);

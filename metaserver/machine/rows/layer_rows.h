@@ -22,6 +22,11 @@ struct LayerUser {
   bool operator==(const LayerUser&) const = default;
 };
 
+// Such a layer only stands for the one below.
+inline bool IsSpentLayer(const v1::LayerRecord& layer) {
+  return layer.state() == v1::LayerRecord::FOLDED || layer.state() == v1::LayerRecord::EMPTY;
+}
+
 std::string LayerUserKey(InodeId layer, const LayerUser& user);
 // REQUIRES: the key is whole.
 std::pair<InodeId, LayerUser> ParseLayerUserKey(std::string_view key);

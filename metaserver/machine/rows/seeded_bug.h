@@ -18,7 +18,11 @@ enum class MetaBug {
   kFoldIgnoresLimit,       // Rule S6.
   kStepsIgnoreTokens,      // Rule S7.
   kCloneIsNoUser,          // Rule S7.
-  kLastOfSnapshots = kCloneIsNoUser,
+  kThawsInAnyPool,         // Rule E1.
+  kMoveRemovesEarly,       // Rule E1.
+  kMoveKeepsLimits,        // Rule E1.
+  kMoveSparesOldTokens,    // Rule E9.
+  kLastOfSnapshots = kMoveSparesOldTokens,
   // Found by tests/simulation/metaserver.
   kTouchesUnrecalled,    // Rule T1.
   kTagIgnoresWriter,     // Rule T2.

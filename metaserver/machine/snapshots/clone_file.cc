@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/layers/move_wishes.h"
 #include "metaserver/machine/snapshots/past_view.h"
 #include "namespace/operations/file_cuts.h"
 #include "namespace/operations/operations.h"
@@ -57,9 +58,8 @@ Status CheckCloneable(const ReadView& view, const v1::InodeRecord& source,
   if (length == 0 || length > source.attributes().size()) {
     return MustBeCopied("the size of the source has changed");
   }
-  const v1::Layout& layout = source.file().layout();
-  if (layout.pool() != target.file().layout().pool() ||
-      layout.chunk_size() != target.file().layout().chunk_size()) {
+  if (WritePlaceOf(source.file()).pool() != WritePlaceOf(target.file()).pool() ||
+      source.file().layout().chunk_size() != target.file().layout().chunk_size()) {
     return MustBeCopied("the files have different pools or chunk sizes");
   }
   if (!HasNeverHadBytes(target) && !IsShorterClone(target, source, length)) {
@@ -87,7 +87,12 @@ Result<v1::Outcome> CloneFile(const v1::Command& command, MetadataTransaction& t
                    HasOtherExtender(txn, id, SessionId(request.id().session())));
   if (is_shared) return Fail(MustBeCopied("another mount has written to the target"));
 
+  v1::FilePlacement placement = target.file().placement();
+  const bool is_placed = target.file().has_placement() || source.file().has_placement();
   RETURN_IF_ERROR(ShareBytes(source, request.length(), target, txn));
+  // Its own directory says what becomes of the data once it is no longer shared.
+  *placement.mutable_writes() = WritePlaceOf(source.file());
+  if (is_placed) *target.mutable_file()->mutable_placement() = placement;
   v1::Attributes& attributes = *target.mutable_attributes();
   if (request.clear_set_id()) attributes.set_mode(WithoutSetId(attributes.mode()));
   RETURN_IF_ERROR(DropCapability(target, txn));

@@ -9,6 +9,7 @@
 #include "common/backoff.h"
 #include "common/logging.h"
 #include "metaserver/machine/cluster/restore.h"
+#include "metaserver/machine/layers/move_wishes.h"
 #include "metaserver/reports/fsck/layer_check.h"
 #include "metaserver/reports/search/file_paths.h"
 #include "metaserver/runtime/countdown.h"
@@ -227,7 +228,7 @@ void ChunkCheck::SetAside(const Walk& walk, const Sight& sight,
   std::vector<v1::ChunkFinding*> orphans;
   for (v1::ChunkFinding& finding : findings) {
     // An id that was never reserved means that these rows are older than the chunk.
-    const bool was_reserved = finding.inode() < sight.next_inode;
+    const bool was_reserved = OriginOf(InodeId(finding.inode())).value < sight.next_inode;
     if (!walk.repair || finding.code() != "ORPHAN" || !was_reserved) continue;
     if (!walk.broken_layers.contains(InodeId(finding.inode()))) orphans.push_back(&finding);
   }

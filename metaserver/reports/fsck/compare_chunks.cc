@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "namespace/locate.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -30,6 +30,8 @@ class Comparing {
   bool LookForChunk(ChunkId id, PgId group, uint64_t generation);
   bool IsStored(ServerId server, ChunkId id) const;
   GroupRange GroupsOfFile(const FileChunks& file) const;
+  PgId GroupOfStored(const FileChunks& file, uint32_t stored_index) const;
+  void LookForSiblings(ChunkId part, const FileChunks& file);
   // False: enough of this file.
   bool Add(const ChunkSuspicion& suspicion, uint64_t bytes);
 
@@ -58,6 +60,20 @@ void Comparing::FindJudged(PgId id, const v1::PlacementGroup& group) {
 GroupRange Comparing::GroupsOfFile(const FileChunks& file) const {
   const v1::Pool* pool = map_.FindPool(PoolId(file.layout.pool()));
   return pool == nullptr ? GroupRange() : GroupsOf(*pool, file.layout.generation());
+}
+
+PgId Comparing::GroupOfStored(const FileChunks& file, uint32_t stored_index) const {
+  const auto groups = LocateGroups(map_.FindPool(PoolId(file.layout.pool())), file.layout,
+                                   file.ChunkOf(stored_index));
+  if (!groups) return {};
+  return groups->Of(file.code.is_coded() ? file.code.PartOfStored(stored_index) : 0);
+}
+
+void Comparing::LookForSiblings(ChunkId part, const FileChunks& file) {
+  for (uint32_t number = 0; number < file.code.parts(); ++number) {
+    const ChunkId other{part.inode, file.code.StoredIndex(file.ChunkOf(part.index), number)};
+    if (range_.Holds(other)) LookForChunk(other, GroupOfStored(file, other.index), file.generation);
+  }
 }
 
 bool Comparing::Add(const ChunkSuspicion& suspicion, uint64_t bytes) {
@@ -92,9 +108,8 @@ void Comparing::LookAtStored(ServerId server, const ListedChunk& chunk,
   const auto file = files.find(chunk.id.inode);
   if (file == files.end()) return LookAtStray(server, chunk);
   const GroupRange groups = GroupsOfFile(file->second);
-  const uint64_t seed = file->second.layout.seed();
   const bool placed = file->second.need != ChunkNeed::kNobody && groups.count > 0 &&
-                      LocateChunk(groups, seed, chunk.id.index) == chunk.group;
+                      GroupOfStored(file->second, chunk.id.index) == chunk.group;
   const v1::PlacementGroup* group = map_.FindGroup(chunk.group);
   if (!placed || group == nullptr || FindMember(*group, server) == nullptr) {
     Add({Kind::kSurplus, chunk.id, server, chunk.group, 0, {}}, chunk.bytes);
@@ -104,7 +119,8 @@ void Comparing::LookAtStored(ServerId server, const ListedChunk& chunk,
   const auto judged = judged_.find(chunk.group);
   if (file->second.need != ChunkNeed::kLayer || judged == judged_.end()) return;
   if (std::count(judged->second.begin(), judged->second.end(), server) == 0) return;
-  if (!RunsHold(file->second.shared_runs, chunk.id.index)) return;
+  if (!RunsHold(file->second.shared_runs, file->second.ChunkOf(chunk.id.index))) return;
+  LookForSiblings(chunk.id, file->second);
   LookForChunk(chunk.id, chunk.group, file->second.generation);
 }
 
@@ -141,14 +157,13 @@ void Comparing::LookForMissing(InodeId inode, const FileChunks& file) {
   // judged, so what is walked is stored or counts as a suspicion; unless none is.
   if (!MeetsJudged(groups)) return;
   for (const v1::ChunkRun& run : file.runs) {
-    const uint64_t end = uint64_t{run.first()} + run.count();
-    const uint64_t first =
-        inode == range_.after.inode ? uint64_t{range_.after.index} + 1 : run.first();
-    for (uint64_t index = std::max<uint64_t>(first, run.first()); index < end; ++index) {
+    const uint64_t parts = std::max(file.code.parts(), 1U);
+    const uint64_t end = EndOfRun(run) * parts;
+    const uint64_t first = inode == range_.after.inode ? uint64_t{range_.after.index} + 1 : 0;
+    for (uint64_t index = std::max(first, run.first() * parts); index < end; ++index) {
       const ChunkId id{inode, static_cast<uint32_t>(index)};
       if (id > range_.upto) return;
-      const PgId group = LocateChunk(groups, file.layout.seed(), index);
-      if (!LookForChunk(id, group, file.generation)) return;
+      if (!LookForChunk(id, GroupOfStored(file, id.index), file.generation)) return;
     }
   }
 }

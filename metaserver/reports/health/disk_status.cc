@@ -105,7 +105,7 @@ void DescribeDisksAndGroups(const MapSnapshot& map, const ServersHealth& servers
   DiskTallies tallies;
   for (const auto& [id, group] : map.groups) {
     if (group.is_retired()) continue;
-    CountGroup(ConditionOf(group, map.CopiesOf(group), servers), response);
+    CountGroup(JudgeGroup(map, group, servers).condition, response);
     // What is left of a lost group serves nobody.
     if (!group.lost()) TallyMembers(group, reported, tallies);
   }

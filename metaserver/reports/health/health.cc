@@ -39,6 +39,7 @@ struct GroupCounts {
   Shortage unavailable;
   Shortage starting;
   int last_copy = 0;
+  bool lacks_parts = false;
   int lost = 0;
 };
 
@@ -47,7 +48,7 @@ void Blame(const v1::PlacementGroup& group, const ServersHealth& servers, Shorta
   for (const v1::Member& member : group.members()) {
     const ServerId server(member.server());
     const ServerView view = HealthOf(servers, server).view;
-    if (MayServe(member, view)) continue;
+    if (MayServe(member, view) && !member.rebuilds()) continue;
     auto& present = member.passed_by() ? shortage.slow
                     : view.wavers()    ? shortage.ailing
                                        : shortage.syncing;
@@ -82,8 +83,7 @@ std::vector<std::string> Waits(const MapSnapshot& map, const ServersHealth& serv
   constexpr size_t kMostReasons = 3;
   std::map<std::string, int> counts;
   for (const auto& [id, group] : map.groups) {
-    const GroupCondition condition = ConditionOf(group, map.CopiesOf(group), servers);
-    if (condition != GroupCondition::kReduced) continue;
+    if (JudgeGroup(map, group, servers).condition != GroupCondition::kReduced) continue;
     const std::string why = ExplainWait(shape, group, PolicyOf(map));
     if (!why.empty()) ++counts[why];
   }
@@ -104,14 +104,13 @@ GroupCounts CountGroups(const MapSnapshot& map, const ServersHealth& servers) {
       if (!group.is_retired()) ++counts.lost;
       continue;
     }
-    const uint32_t wanted = map.CopiesOf(group);
-    uint32_t serving = 0;
-    const GroupCondition condition = ConditionOf(group, wanted, servers, &serving);
+    const auto [condition, serving, wanted] = JudgeGroup(map, group, servers);
     if (condition == GroupCondition::kUnavailable) {
       Blame(group, servers, IsNotUpYet(group, servers) ? counts.starting : counts.unavailable);
     }
     if (condition == GroupCondition::kReduced) Blame(group, servers, counts.reduced);
     if (serving == 1 && IsLastCopy(serving, wanted)) ++counts.last_copy;
+    counts.lacks_parts |= group.holds_parts() && serving <= 1;
   }
   return counts;
 }
@@ -132,7 +131,8 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
   }
   if (counts.unavailable.groups > 0) {
     items.push_back(MakeHealthItem(HealthCode::kLost, GroupsText(counts.unavailable.groups),
-                                   fmt::format("data is unavailable: no replica is online: {}",
+                                   fmt::format("data is unavailable: no replica is online{}: {}",
+                                               counts.lacks_parts ? ", or too few parts" : "",
                                                Reasons(counts.unavailable, disks))));
     SetRisk(v1::RISK_UNREACHABLE, items.back());
   }
@@ -144,9 +144,10 @@ void DiagnoseGroups(const MapSnapshot& map, const ServersHealth& servers, const 
     SetRisk(v1::RISK_NOT_UP_YET, items.back());
   }
   if (counts.last_copy > 0) {
-    items.push_back(
-        MakeHealthItem(HealthCode::kLastCopy, GroupsText(counts.last_copy),
-                       "only one copy is left: another failure would make the data unavailable"));
+    items.push_back(MakeHealthItem(
+        HealthCode::kLastCopy, GroupsText(counts.last_copy),
+        fmt::format("only one copy is left{}: another failure would make the data unavailable",
+                    counts.lacks_parts ? ", or no part to spare" : "")));
     SetRisk(v1::RISK_LAST_COPY, items.back());
   }
   if (counts.reduced.groups > 0) {

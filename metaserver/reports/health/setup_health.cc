@@ -9,6 +9,7 @@
 #include "metaserver/leader/disks/cluster_shape.h"
 #include "metaserver/leader/disks/repair_state.h"
 #include "metaserver/placement/chunkserver_of.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/explain_wait.h"
 #include "metaserver/placement/pool_progress.h"
 #include "metaserver/runtime/chunkserver_disks.h"
@@ -63,10 +64,12 @@ void DiagnoseChunkserverClocks(const LiveProcesses& live, const ServersHealth& s
 // A server that is quiet for a moment still counts, so that a late heartbeat raises no alarm.
 bool HasRoomForCopies(const ClusterShape& shape, const v1::PlacementGroup& group, uint32_t wanted) {
   uint32_t places = 0;
+  const PartSpread spread(shape);
   for (const auto& [id, target] : shape.targets) {
     if (target.draining || target.view.presence == ServerView::Presence::kGone) continue;
     const bool is_member = FindMember(group, id) != nullptr;
     if (!is_member && !IsOfClass(target, ClassOf(shape, group))) continue;
+    if (!is_member && !spread.MayHold(group, target)) continue;
     const bool quiet = target.view.presence == ServerView::Presence::kQuiet;
     if (quiet || is_member || MayTakeGroups(target, MovePolicy())) ++places;
     if (places >= wanted) break;

@@ -28,16 +28,18 @@ void AddRedundancy(const MapSnapshot& map, const ServersHealth& servers, const C
   for (const auto& [id, group] : map.groups) {
     if (group.is_retired()) continue;
     const std::vector<ServerId> disks = ServingDisks(group, servers);
-    const auto present = static_cast<uint32_t>(disks.size());
-    v1::RedundancyCell& cell = cells[{map.CopiesOf(group), present}];
-    cell.set_wanted(map.CopiesOf(group));
+    const GroupRedundancy state = JudgeGroup(map, group, servers);
+    const uint32_t present = group.lost() ? 0 : state.serving;
+    v1::RedundancyCell& cell = cells[{state.wanted, present}];
+    cell.set_wanted(state.wanted);
     cell.set_present(present);
     cell.set_groups(cell.groups() + 1);
     const auto size = shape.sizes.find(id);
     if (size == shape.sizes.end()) continue;
     cell.set_chunks(cell.chunks() + size->second.chunks);
     cell.set_bytes(cell.bytes() + size->second.bytes);
-    if (present == 1 && size->second.bytes > 0) only_copies[disks.front()] += size->second.bytes;
+    if (present == 1 && !group.holds_parts() && size->second.bytes > 0)
+      only_copies[disks.front()] += size->second.bytes;
   }
   for (const auto& [copies, cell] : cells) *overview.add_redundancy() = cell;
   for (const auto& [disk, bytes] : only_copies) {

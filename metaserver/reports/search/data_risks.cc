@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "metaserver/leader/disks/repair_state.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/placement/plan_loss.h"
 
@@ -25,11 +26,10 @@ ServerView HopefulView(const ServersHealth& servers, ServerId server) {
   return view;
 }
 
-GroupRisk RiskOfGroup(const v1::PlacementGroup& group, uint32_t wanted,
+GroupRisk RiskOfGroup(const MapSnapshot& map, const v1::PlacementGroup& group,
                       const ServersHealth& servers) {
   if (group.lost()) return {v1::RISK_GIVEN_UP, 0};
-  uint32_t serving = 0;
-  const GroupCondition condition = ConditionOf(group, wanted, servers, &serving);
+  const auto [condition, serving, wanted] = JudgeGroup(map, group, servers);
   if (condition == GroupCondition::kFull) return {v1::RISK_NONE, serving};
   if (condition == GroupCondition::kReduced) {
     return {IsLastCopy(serving, wanted) ? v1::RISK_LAST_COPY : v1::RISK_COPY_MISSING, serving};
@@ -70,6 +70,21 @@ bool IsLostWithout(v1::PlacementGroup group, const std::set<ServerId>& disks) {
     if (std::optional<LossPlan> plan = PlanLoss(group, disk)) group = std::move(plan->next);
   }
   return group.lost();
+}
+
+// Returns the risk to the parts of the group's set.
+v1::Risk RiskToSetWithout(const MapSnapshot& map, const v1::PlacementGroup& group,
+                          const ServersHealth& servers, const std::set<ServerId>& disks) {
+  uint32_t served = 0;
+  uint32_t kept = 0;
+  for (const v1::PlacementGroup* other : SiblingsOf(map.pools, map.groups, group)) {
+    served += IsActivated(*other) && IsServedWithout(*other, servers, disks) ? 1 : 0;
+    kept += other->activated().empty() || IsLostWithout(*other, disks) ? 0 : 1;
+  }
+  const uint32_t needed = map.pools.at(PoolId(group.pool())).code().data_parts();
+  if (served >= needed) return v1::RISK_NONE;
+  return kept < needed && IsLostWithout(group, disks) ? v1::RISK_WOULD_BE_LOST
+                                                      : v1::RISK_MAY_BE_LOST;
 }
 
 // Returns, for example, "3 placement groups (1.5 GiB)". It is empty if no group is at that risk.
@@ -114,7 +129,7 @@ DataRisks LookAtRisks(const MapSnapshot& map, const ServersHealth& servers, v1::
   DataRisks risks;
   for (const auto& [id, group] : map.groups) {
     if (group.is_retired()) continue;
-    const GroupRisk risk = RiskOfGroup(group, map.CopiesOf(group), servers);
+    const GroupRisk risk = RiskOfGroup(map, group, servers);
     if (risk.risk != v1::RISK_NONE && risk.risk >= least) risks.groups[id] = risk;
   }
   for (const auto& [server, health] : servers) {
@@ -142,9 +157,11 @@ DataRisks LookAtRemoval(const MapSnapshot& map, const ServersHealth& servers,
     if (group.lost() || !NamesAnyDisk(group, disks)) continue;
     // Until its epoch is activated, the primary may still lack what only these disks hold.
     if (IsActivated(group) && IsServedWithout(group, servers, disks)) continue;
+    v1::Risk risk = IsLostWithout(group, disks) ? v1::RISK_WOULD_BE_LOST : v1::RISK_MAY_BE_LOST;
+    if (group.holds_parts()) risk = RiskToSetWithout(map, group, servers, disks);
+    if (risk == v1::RISK_NONE) continue;
     risks.groups[id].is_empty = IsKnownEmpty(group, servers);
-    risks.groups[id].risk =
-        IsLostWithout(group, disks) ? v1::RISK_WOULD_BE_LOST : v1::RISK_MAY_BE_LOST;
+    risks.groups[id].risk = risk;
   }
   // One of the disks may have the only good copy of a block that is damaged elsewhere.
   for (const auto& [server, health] : servers) {

@@ -11,10 +11,11 @@
 #include "common/printable.h"
 #include "metaserver/leader/retained/layer_holders.h"
 #include "metaserver/machine/cluster/restore.h"
-#include "namespace/locate.h"
+#include "metaserver/machine/layers/file_layers.h"
 #include "namespace/pools.h"
 #include "namespace/rows/rows.h"
 #include "namespace/rows/schema.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -36,55 +37,75 @@ struct FileRisks {
   }
 };
 
+// A chunk has the worst risk of its parts.
+const GroupRisk* FindWorstRisk(const ChunkGroups& groups, const DataRisks& risks) {
+  const GroupRisk* worst = nullptr;
+  for (uint32_t part = 0; part < groups.count(); ++part) {
+    const auto group = risks.groups.find(groups.Of(part));
+    if (group == risks.groups.end()) continue;
+    if (worst == nullptr || group->second.risk > worst->risk) worst = &group->second;
+  }
+  return worst;
+}
+
 // The chunks of a file go round its groups, so a long run takes only one lookup for each group.
-void AddRunRisks(const v1::InodeRecord& inode, const v1::ChunkRun& run, GroupRange groups,
-                 const DataRisks& risks, FileRisks& file) {
-  const uint64_t size = inode.attributes().size();
-  const uint64_t chunk_size = inode.file().layout().chunk_size();
+void AddRunRisks(uint64_t size, const v1::Pool& pool, const v1::Layout& layout,
+                 const v1::ChunkRun& run, const DataRisks& risks, FileRisks& file) {
+  const uint64_t chunk_size = layout.chunk_size();
   const uint64_t chunks = size / chunk_size + (size % chunk_size == 0 ? 0 : 1);
   const uint64_t first = run.first();
   const uint64_t end = std::min(chunks, first + run.count());
-  for (uint64_t index = first; index < std::min(end, first + groups.count); ++index) {
+  const uint64_t period =
+      GroupsOf(pool, layout.generation()).count / std::max(GeometryOf(pool.code()).parts(), 1U);
+  for (uint64_t index = first; index < std::min(end, first + period); ++index) {
     ++file.lookups;
-    const auto group = risks.groups.find(LocateChunk(groups, inode.file().layout().seed(), index));
-    if (group == risks.groups.end()) continue;
-    const uint64_t rounds = (end - 1 - index) / groups.count;
-    const uint64_t last = index + rounds * groups.count;
-    file.Add(group->second, rounds * chunk_size + std::min(chunk_size, size - last * chunk_size));
+    const std::optional<ChunkGroups> groups = LocateGroups(&pool, layout, index);
+    const GroupRisk* risk = groups ? FindWorstRisk(*groups, risks) : nullptr;
+    if (risk == nullptr) continue;
+    const uint64_t rounds = (end - 1 - index) / period;
+    const uint64_t last = index + rounds * period;
+    file.Add(*risk, rounds * chunk_size + std::min(chunk_size, size - last * chunk_size));
   }
 }
 
 // No row says whether a higher layer hides the damaged block, so it counts.
-Status AddDamageRisks(const ReadView& view, const v1::InodeRecord& inode, const DataRisks& risks,
-                      InodeId id, FileRisks& file) {
-  if (risks.chunks.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<InodeId> layers, FindLayersOfFile(view, id, inode.file()));
-  std::map<uint32_t, v1::Risk> damaged;
-  for (const InodeId layer : layers) {
-    for (auto chunk = risks.chunks.lower_bound({layer, 0});
-         chunk != risks.chunks.end() && chunk->first.inode == layer; ++chunk) {
-      damaged[chunk->first.index] = chunk->second;
-    }
+void FindDamage(const LayerSpan& span, const v1::Pool& pool, const DataRisks& risks,
+                std::map<uint32_t, v1::Risk>& damaged) {
+  const uint32_t parts = std::max(GeometryOf(pool.code()).parts(), 1U);
+  for (auto chunk = risks.chunks.lower_bound({span.id, 0});
+       chunk != risks.chunks.end() && chunk->first.inode == span.id; ++chunk) {
+    damaged[chunk->first.index / parts] = chunk->second;
   }
+}
+
+// Layers in several places cover the same bytes, so the largest figure of each risk counts.
+Result<FileRisks> RisksOfFile(const ReadView& view, InodeId id, const v1::InodeRecord& inode,
+                              const MapSnapshot& map, const DataRisks& risks) {
   const uint64_t size = inode.attributes().size();
   const uint64_t chunk_size = inode.file().layout().chunk_size();
+  const v1::Pool* own = map.FindPool(PoolId(inode.file().layout().pool()));
+  if (own == nullptr || chunk_size == 0) return FileRisks();
+  ASSIGN_OR_RETURN(const std::vector<LayerSpan> spans, ListLayerSpans(view, id, inode.file()));
+  FileRisks file{.bytes = {}, .layout_copies = own->copies(), .copies = own->copies()};
+  std::map<uint32_t, v1::Risk> damaged;
+  for (const LayerSpan& span : spans) {
+    const v1::Pool* pool = map.FindPool(PoolId(span.layout.pool()));
+    if (pool == nullptr) continue;
+    FileRisks layer{.bytes = {}, .copies = EquivalentCopiesOf(*pool)};
+    if (&span == &spans.front()) file.layout_copies = file.copies = layer.copies;
+    file.layout_copies = std::min(file.layout_copies, layer.copies);
+    for (const v1::ChunkRun& run : span.runs)
+      AddRunRisks(size, *pool, span.layout, run, risks, layer);
+    for (const auto& [risk, bytes] : layer.bytes)
+      file.bytes[risk] = std::max(file.bytes[risk], bytes);
+    file.copies = std::min(file.copies, layer.copies);
+    file.lookups += layer.lookups;
+    FindDamage(span, *pool, risks, damaged);
+  }
   for (const auto& [index, risk] : damaged) {
     const uint64_t offset = index * chunk_size;
     if (offset < size) file.Add({risk, 0}, std::min(chunk_size, size - offset));
   }
-  return OkStatus();
-}
-
-Result<FileRisks> RisksOfFile(const ReadView& view, InodeId id, const v1::InodeRecord& inode,
-                              const MapSnapshot& map, const DataRisks& risks) {
-  const v1::Layout& layout = inode.file().layout();
-  const v1::Pool* pool = map.FindPool(PoolId(layout.pool()));
-  if (pool == nullptr || layout.chunk_size() == 0) return FileRisks();
-  FileRisks file{.bytes = {}, .layout_copies = pool->copies(), .copies = pool->copies()};
-  for (const v1::ChunkRun& run : inode.file().runs()) {
-    AddRunRisks(inode, run, GroupsOf(*pool, layout.generation()), risks, file);
-  }
-  RETURN_IF_ERROR(AddDamageRisks(view, inode, risks, id, file));
   return file;
 }
 
@@ -156,7 +177,11 @@ class SearchPage final : public TreeVisitor {
       return Status(ErrorCode::kInvalidArgument, "no directory specified");
     ASSIGN_OR_RETURN(const auto top, LoadDirectory(view_, InodeId(search_.stack(0).directory())));
     const v1::Pool* pool = map_.FindPool(PoolOf(top.layout_policy()));
-    if (pool != nullptr) page_.set_prescribed_copies(pool->copies());
+    if (pool == nullptr) return OkStatus();
+    const uint32_t later = top.layout_policy().later_pool();
+    const v1::Pool* idle = later == 0 ? nullptr : map_.FindPool(PoolId(later));
+    page_.set_prescribed_copies(
+        std::min(pool->copies(), EquivalentCopiesOf(idle == nullptr ? *pool : *idle)));
     return OkStatus();
   }
 

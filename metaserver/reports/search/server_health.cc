@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "metaserver/placement/coded_sets.h"
+
 namespace cairn {
 
 const ServerHealth& HealthOf(const ServersHealth& servers, ServerId server) {
@@ -22,15 +24,25 @@ ServersHealth LookAtServers(const MapSnapshot& map, const ServerRegistry& regist
   return servers;
 }
 
-GroupCondition ConditionOf(const v1::PlacementGroup& group, uint32_t wanted,
-                           const ServersHealth& servers, uint32_t* serving) {
-  uint32_t count = 0;
-  for (const v1::Member& member : group.members()) {
-    if (MayServe(member, HealthOf(servers, ServerId(member.server())).view)) ++count;
+GroupRedundancy JudgeGroup(const MapSnapshot& map, const v1::PlacementGroup& group,
+                           const ServersHealth& servers) {
+  const v1::Pool* pool = map.FindPool(PoolId(group.pool()));
+  GroupRedundancy state;
+  state.wanted = pool == nullptr ? 0 : EquivalentCopiesOf(*pool);
+  if (group.holds_parts()) {
+    const ServerViews views = [&](ServerId server) { return HealthOf(servers, server).view; };
+    state.serving = state.wanted;
+    if (FindPartHolder(group, views) != nullptr) return state;
+    state.serving = static_cast<uint32_t>(
+        std::max(CountSpareParts(map.pools, map.groups, group, views) + 1, 0));
+  } else {
+    for (const v1::Member& member : group.members()) {
+      if (MayServe(member, HealthOf(servers, ServerId(member.server())).view)) ++state.serving;
+    }
   }
-  if (serving != nullptr) *serving = count;
-  if (count == 0) return GroupCondition::kUnavailable;
-  return count >= wanted ? GroupCondition::kFull : GroupCondition::kReduced;
+  if (state.serving < state.wanted) state.condition = GroupCondition::kReduced;
+  if (state.serving == 0) state.condition = GroupCondition::kUnavailable;
+  return state;
 }
 
 }  // namespace cairn

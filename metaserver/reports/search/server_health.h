@@ -27,7 +27,18 @@ enum class GroupCondition {
   kReduced,      // some
   kUnavailable,  // none: its data cannot be reached now
 };
-GroupCondition ConditionOf(const v1::PlacementGroup& group, uint32_t wanted,
-                           const ServersHealth& servers, uint32_t* serving = nullptr);
+// A set of parts stands for one copy more than it can lose. So a group of parts that does not serve
+// is only reduced while its set can be decoded.
+struct GroupRedundancy {
+  GroupCondition condition = GroupCondition::kFull;
+  uint32_t serving = 0;
+  uint32_t wanted = 0;
+};
+GroupRedundancy JudgeGroup(const MapSnapshot& map, const v1::PlacementGroup& group,
+                           const ServersHealth& servers);
+
+inline uint32_t EquivalentCopiesOf(const v1::Pool& pool) {
+  return pool.has_code() ? pool.code().parity_parts() + 1 : pool.copies();
+}
 
 }  // namespace cairn

@@ -27,3 +27,8 @@ cairn_test(cairn_chunkreplication_test
           read/layer_view_test.cc write/era_sync_test.cc write/fold_path_test.cc write/layered_write_test.cc
           recovery/equal_crc_guard_test.cc
   DEPS cairn_replication_cluster cairn_client)
+cairn_test(cairn_chunk_moves_test
+  SOURCES move_cluster.cc move_rules.cc move_rules_test.cc core/chunk_digest_test.cc core/chunk_manifest_test.cc
+          core/erasure_code_test.cc layers/coded_chunk_test.cc layers/part_repair_test.cc read/foreign_layers_test.cc
+          read/foreign_read_path_test.cc write/move_path_test.cc write/moved_chunk_test.cc
+  DEPS cairn_replication_cluster)

@@ -198,5 +198,36 @@ TEST(RequestChecksTest, TheChunksOfABatchAreSortedAndShareOutItsBytes) {
   EXPECT_FALSE(CheckRequest(batch, bytes).ok());
 }
 
+TEST(LayerRequestChecksTest, TheRunsOfAWriteAscendAndFitItsBytes) {
+  v1::WriteLayerRequest request;
+  request.mutable_chunk()->set_inode(5);
+  request.mutable_chunk()->set_chunk_size(kMinChunkSize);
+  request.add_crcs(0);
+  for (const uint32_t first : {2u, 3u}) {
+    v1::WriteLayerRequest::Run& run = *request.add_runs();
+    run.set_first_block(first);
+    run.set_block_count(1);
+    run.set_is_hole(first == 3);
+  }
+  const Payload block = Payload::CopyOf(std::string(kBlockSize, 'a'));
+  EXPECT_TRUE(CheckRequest(request, block).ok());
+  EXPECT_FALSE(CheckRequest(request, Payload()).ok());
+  for (const uint32_t first : {2u, kMinChunkSize / kBlockSize, UINT32_MAX}) {
+    request.mutable_runs(1)->set_first_block(first);
+    EXPECT_FALSE(CheckRequest(request, block).ok()) << first;
+  }
+}
+
+TEST(LayerRequestChecksTest, AReadFitsOneTransferAndTheLargestChunk) {
+  v1::ReadLayerRequest request;
+  request.mutable_chunk()->set_inode(5);
+  for (const uint32_t count : {0u, UINT32_MAX, 1u}) {
+    request.set_block_count(count);
+    EXPECT_EQ(CheckRequest(request).ok(), count == 1) << count;
+  }
+  request.set_first_block(UINT32_MAX);
+  EXPECT_FALSE(CheckRequest(request).ok());
+}
+
 }  // namespace
 }  // namespace cairn

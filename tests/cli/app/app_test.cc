@@ -166,10 +166,10 @@ TEST_F(AppTest, APoolHasTheGroupsOfAllItsGenerations) {
   v1::Pool& pool = *status_->add_pools();
   pool.add_earlier()->set_group_count(64);
   EXPECT_EQ(Ask({"pool", "ls"}), 0);
-  EXPECT_THAT(out_.str(), testing::EndsWith(" 64      any\n"));
+  EXPECT_THAT(out_.str(), testing::EndsWith(" 64      any    -\n"));
   pool.set_group_count(128);
   EXPECT_EQ(Ask({"pool", "ls"}), 0);
-  EXPECT_THAT(out_.str(), testing::EndsWith(" 192     any\n"));
+  EXPECT_THAT(out_.str(), testing::EndsWith(" 192     any    -\n"));
 }
 
 TEST_F(AppTest, HealthIsExactlyAnArray) {

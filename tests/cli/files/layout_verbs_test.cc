@@ -36,6 +36,19 @@ TEST_F(LayoutVerbsTest, SomethingIsSetOrAllIsInherited) {
   EXPECT_THAT(err_.str(), HasSubstr("--copies"));
 }
 
+TEST_F(LayoutVerbsTest, TheLayoutOfIdleFilesIsCheckedFirst) {
+  EXPECT_EQ(Set({"--code", "4+0"}), 2);
+  EXPECT_THAT(err_.str(), HasSubstr("invalid --code '4+0'"));
+  EXPECT_EQ(Set({"--later-class", "any"}), 2);
+  EXPECT_THAT(err_.str(), HasSubstr("--later-class"));
+  EXPECT_EQ(Set({"--after", "200y"}), 2);
+  EXPECT_THAT(err_.str(), HasSubstr("at most 136 years"));
+  EXPECT_EQ(Set({"--inherit", "--code", "off"}), 2);
+  EXPECT_THAT(err_.str(), HasSubstr("--inherit alone"));
+  EXPECT_EQ(Set({"--code", "auto", "--later-class", "same", "--after", "0s"}), 2);
+  EXPECT_THAT(err_.str(), HasSubstr("is not on a Cairn mount"));
+}
+
 TEST_F(LayoutVerbsTest, APathThatIsNotBelowAMountIsNamed) {
   EXPECT_EQ(Set({"--copies", "2"}), 2);
   EXPECT_THAT(err_.str(), HasSubstr(scratch_.path() + " is not on a Cairn mount"));

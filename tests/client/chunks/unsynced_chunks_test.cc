@@ -8,9 +8,14 @@
 namespace cairn::client {
 namespace {
 
+UnsyncedChunks::Runs RunsOf(const UnsyncedChunks& chunks) {
+  EXPECT_LE(chunks.places().size(), 1u);
+  return chunks.empty() ? UnsyncedChunks::Runs() : chunks.places().begin()->second;
+}
+
 std::map<uint64_t, uint64_t> ByIndex(const UnsyncedChunks& chunks) {
   std::map<uint64_t, uint64_t> epochs;
-  for (const auto& [first, run] : chunks.runs()) {
+  for (const auto& [first, run] : RunsOf(chunks)) {
     for (uint64_t index = first; index < run.end; ++index) epochs[index] = run.oldest.value;
   }
   return epochs;
@@ -28,9 +33,9 @@ TEST(UnsyncedChunks, AChunkKeepsTheEpochOfItsOldestWrite) {
 TEST(UnsyncedChunks, NeighboursOfOneEpochAreOneRun) {
   UnsyncedChunks chunks;
   for (const uint32_t index : {0u, 1u, 3u, 2u, 4u}) chunks.Add(index, Epoch(index == 4 ? 2 : 1));
-  EXPECT_EQ(chunks.runs().size(), 2u);
+  EXPECT_EQ(RunsOf(chunks).size(), 2u);
   chunks.Add(4, Epoch(1));
-  EXPECT_EQ(chunks.runs().size(), 1u);
+  EXPECT_EQ(RunsOf(chunks).size(), 1u);
   EXPECT_EQ(chunks.count(), 5u);
 }
 
@@ -68,7 +73,7 @@ TEST(UnsyncedChunks, IsAMapOfSmallestEpochs) {
     }
     uint64_t end = 0;
     Epoch before;
-    for (const auto& [first, run] : chunks.runs()) {
+    for (const auto& [first, run] : RunsOf(chunks)) {
       EXPECT_TRUE(first > end || run.oldest != before || end == 0) << "two runs could be one";
       end = run.end;
       before = run.oldest;

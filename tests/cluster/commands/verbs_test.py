@@ -57,6 +57,10 @@ pool set --min-active 1
 pool set --copies 1 --class any --wait
 layout set {mount} --chunk-size 1M
 layout show {mount}
+layout apply {mount} --dry-run
+layout status
+layout pause
+layout resume
 repair ls
 repair throttle 50M
 repair grace default

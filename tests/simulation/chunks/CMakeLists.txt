@@ -35,3 +35,15 @@ cairn_executable(chunk_simulation_bugs_test SOURCES seeded_bugs_test.cc ${chunk_
                  DEPS cairn_chunkstore cairn_meta_api GTest::gmock GTest::gtest_main)
 cairn_nightly_test(chunk_simulation_bugs_test 1800)
 target_compile_definitions(chunk_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)
+
+# The simulator moves no file, so scenarios find the seeded bugs of rules E1 to E9.
+set(scenarios move_rules_test.cc move_rules.cc move_cluster.cc in_process_peers.cc replication_cluster.cc)
+list(TRANSFORM scenarios PREPEND ../../chunkserver/replication/)
+cairn_executable(chunk_move_bugs_test SOURCES ${scenarios} ${replication}
+                 ../../support/fake_chunk_store.cc ../../common/forgetful_files.cc
+                 ${CMAKE_SOURCE_DIR}/chunkserver/service/chunk_service.cc
+                 ${CMAKE_SOURCE_DIR}/chunkserver/service/request_checks.cc
+                 DEPS cairn_chunkstore cairn_test_main)
+cairn_test_code(chunk_move_bugs_test)
+cairn_nightly_test(chunk_move_bugs_test 300)
+target_compile_definitions(chunk_move_bugs_test PRIVATE CAIRN_SEEDED_BUGS)

@@ -8,11 +8,13 @@
 #include <set>
 
 #include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/layers/move_wishes.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/trash_rows.h"
 #include "metaserver/machine/snapshots/diff.h"
 #include "namespace/operations/queries.h"
 #include "namespace/snapshot_ids.h"
+#include "tests/simulation/snapshots/model_moves.h"
 #include "tests/simulation/snapshots/world.h"
 
 namespace cairn::testing {
@@ -57,21 +59,31 @@ bool LeadsTo(const Tree& before, const std::vector<v1::Difference>& differences,
 
 class SnapshotRun {
  public:
-  explicit SnapshotRun(uint64_t seed) : world_(seed) {}
+  explicit SnapshotRun(uint64_t seed) : world_(seed), has_moves_(seed % 2 == 0) {
+    world_.bytes_per_block = kModelChunkSize / kBlocksOfChunk;
+  }
 
   SnapshotReport Run() {
-    const int reclaims = world_.random.Between(1, 6);
+    const int reclaims = world_.random.Between(1, 6) * (has_moves_ ? 2 : 1);
+    if (has_moves_ && world_.random.Chance(500)) moves_.SetAnyLayout(kRootInode);
     for (int i = 0; i < kOperations && world_.violation.empty(); ++i) {
       Operate();
+      if (has_moves_ && world_.random.Chance(400)) moves_.Operate(AnyInode(true), AnyInode(false));
       if (world_.random.Chance(40)) PurgeTrash();
-      for (int n = world_.random.Between(0, reclaims); n > 0; --n) world_.Reclaim();
+      for (int n = world_.random.Between(0, reclaims); n > 0; --n) {
+        world_.Reclaim();
+        if (has_moves_ && world_.random.Chance(100)) CheckLiveReaders();
+      }
       RepeatLastWrites();
-      if (world_.random.Chance(100)) world_.disks.era = world_.books().era();
+      if (world_.random.Chance(100)) world_.Heartbeat();
       CheckReaders();
       CheckLiveReaders();
       if (i % 20 == 19) CheckAll();
     }
+    if (has_moves_ && world_.violation.empty() && world_.random.Chance(500))
+      CheckMovesChangeNothing();
     if (world_.violation.empty()) CheckRoomComesBack();
+    world_.Require(world_.disks.violation.empty(), world_.disks.violation);
     return {world_.violation, world_.counts};
   }
 
@@ -197,6 +209,7 @@ class SnapshotRun {
     last_writes_[inode] = frame;
     world_.contents[inode][offset] = frame.value;
     if (world_.random.Chance(30)) Take();
+    if (has_moves_ && world_.random.Chance(50)) moves_.FireAnyTimer(/*recalls=*/false);
     *written.mutable_id() = NextId();
     written.set_inode(inode.value);
     if (world_.random.Chance(100)) {
@@ -320,7 +333,8 @@ class SnapshotRun {
       v1::Command command;
       command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::FREEZE);
       command.mutable_layer()->mutable_steps(0)->set_id(source.value);
-      world_.disks.era = world_.Apply(command).era();
+      world_.Apply(command);
+      world_.Heartbeat();
     }
     const InodeId inode = Create();
     if (inode == InodeId()) return;
@@ -328,7 +342,13 @@ class SnapshotRun {
     const uint64_t length = world_.random.Chance(200) ? AnyOffset() : from.attributes().size();
     world_.Change([&](MetadataTransaction& txn) -> Status {
       ASSIGN_OR_RETURN(v1::InodeRecord target, LoadInode(txn, inode));
+      v1::FilePlacement own = target.file().placement();
       RETURN_IF_ERROR(ShareBytes(from, length, target, txn));
+      // A job keeps the placement of the source, and the clone of one file that of the target.
+      if (target.file().has_placement() && world_.random.Chance(500)) {
+        *own.mutable_writes() = WritePlaceOf(target.file());
+        *target.mutable_file()->mutable_placement() = own;
+      }
       txn.StoreInode(target);
       return OkStatus();
     });
@@ -350,12 +370,12 @@ class SnapshotRun {
     return command;
   }
 
-  void Take() {
-    const InodeId top = AnyInode(true);
+  void Take() { Take(AnyInode(true)); }
+  void Take(InodeId top) {
     const uint64_t era = world_.books().era();
     if (!Try(CommandFor(v1::SnapshotCommand::TAKE, top.value, era), "snapshots")) return;
     const Tree tree = world_.Expected(top);
-    world_.disks.era = era + 1;
+    world_.Heartbeat();
     world_.Apply(CommandFor(v1::SnapshotCommand::FINISH, top.value, era));
     taken_.push_back({LoadShownSnapshot(world_.rows, top, std::to_string(era)).value(), tree});
   }
@@ -407,7 +427,11 @@ class SnapshotRun {
       const auto token = live_tokens_.try_emplace(inode, world_.TokenFor(file)).first;
       const auto read =
           world_.disks.Read(token->second, EntryOf(file).file(), file.attributes().size());
-      world_.Require(!read || *read == blocks, "rule S3: a kept token shows other bytes");
+      if (read && *read != blocks) {
+        world_.Require(
+            false, "rule S3: a kept token shows other bytes: " + token->second.ShortDebugString() +
+                       " for " + file.file().ShortDebugString());
+      }
       if (!read) live_tokens_.erase(token);
     }
   }
@@ -461,27 +485,62 @@ class SnapshotRun {
                    "a diff does not lead to the newer side");
   }
 
-  void Settle() {
-    int steps = 0;
-    while (world_.Reclaim() && world_.violation.empty()) {
-      world_.Require(++steps < 100'000, "rule S6: the collector does not come to rest");
+  std::vector<InodeId> LiveFiles() const {
+    std::vector<InodeId> files;
+    for (const auto& [inode, blocks] : world_.contents) {
+      if (world_.Inode(inode).attributes().links() > 0) files.push_back(inode);
     }
+    return files;
+  }
+
+  void CheckMovesChangeNothing() {
+    const size_t before = taken_.size();
+    Take(kRootInode);
+    if (taken_.size() == before) return;
+    moves_.SetAnyLayout(kRootInode);
+    for (const InodeId file : LiveFiles()) moves_.ApplyLayout(kRootInode, file);
+    moves_.Settle();
+    CheckReaders();
+    CheckLiveReaders();
+    CheckAll();
+    const v1::Caller root;
+    const auto page = DiffSnapshots(world_.view, {taken_.back().row, nullptr, root, "", 1000});
+    world_.Require(page && page->differences().empty(), "a move shows in a diff");
+  }
+
+  void CheckDestinations() {
+    moves_.Settle();
+    for (const InodeId file : LiveFiles()) {
+      if (moves_.IsShared(file)) continue;
+      world_.Require(moves_.LiesInDestination(file),
+                     "a file does not reach its destination: " + moves_.Describe(file));
+      ++world_.counts["files in their destination"];
+    }
+    if (world_.random.Chance(500)) return;
+    // A coded layer may keep hidden blocks, and replicas do not.
+    v1::SetLayoutCommand replicas;
+    replicas.mutable_later()->mutable_code();
+    replicas.mutable_later()->set_disk_class("");
+    moves_.SetLayout(kRootInode, replicas);
+    for (const InodeId file : LiveFiles()) moves_.ApplyLayout(kRootInode, file);
+    moves_.Settle();
   }
 
   void EmptyTrashAndSettle() {
-    Settle();
+    world_.Settle();
     CheckTrash();
     for (int purges = 0; !world_.rows.KeysOf("V").empty() && world_.violation.empty(); ++purges) {
       world_.Require(purges < 10 * kOperations, "the trash does not become empty");
       PurgeTrash();
       world_.Reclaim();
     }
-    Settle();
+    world_.Settle();
   }
 
   void CheckRoomComesBack() {
     while (!taken_.empty()) Remove();
     EmptyTrashAndSettle();
+    if (has_moves_) CheckDestinations();
     CheckAll();
     size_t blocks = 0;
     std::set<InodeId> seen;
@@ -497,12 +556,14 @@ class SnapshotRun {
     }
     EmptyTrashAndSettle();
     world_.Require(world_.disks.CountChunks() == 0, "chunks are left");
-    for (const char* kind : {"Y", "y", "z", "n", "m", "O", "h", "I", "r", "M", "K"}) {
+    for (const char* kind : {"Y", "y", "z", "n", "m", "O", "h", "I", "r", "M", "K", "+"}) {
       world_.Require(world_.rows.KeysOf(kind).empty(), std::string("rows are left: ") + kind);
     }
   }
 
   SnapshotWorld world_;
+  const bool has_moves_;
+  ModelMoves moves_{world_};
   std::vector<Taken> taken_;  // The oldest comes first.
   std::vector<Reader> readers_;
   std::map<InodeId, v1::TokenClaims> live_tokens_;

@@ -60,6 +60,12 @@ TEST(SnapshotSimulation, EverySnapshotAndCloneEqualsAFullCopy) {
         "purged entries", "reads in the trash"}) {
     EXPECT_GE(counts[what], seeds) << what;
   }
+  for (const char* what :
+       {"BEGIN_MOVE", "ADVANCE_MOVE", "END_MOVE", "PLACE_FILE", "PLACE_LAYER", "FILE_DUE",
+        "POSTPONE_FILE", "LAYER_DUE", "redirected moves", "moves of coded layers",
+        "moves with several sources", "files in their destination"}) {
+    EXPECT_GE(counts[what], seeds / 10) << what;
+  }
 }
 
 }  // namespace

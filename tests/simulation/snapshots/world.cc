@@ -7,7 +7,7 @@
 #include "metaserver/machine/apply/apply.h"
 #include "metaserver/machine/apply/observers.h"
 #include "metaserver/machine/layers/file_layers.h"
-#include "metaserver/machine/layers/layer_steps.h"
+#include "metaserver/machine/layers/move_steps.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "namespace/operations/queries.h"
 #include "namespace/pools.h"
@@ -93,6 +93,12 @@ v1::Books SnapshotWorld::books() const {
   return LoadState(rows).value().books();
 }
 
+void SnapshotWorld::Heartbeat() {
+  const v1::Books now = books();
+  disks.era = now.era();
+  disks.move_era = now.move_era();
+}
+
 v1::InodeRecord SnapshotWorld::Inode(InodeId inode) const {
   return LoadInode(view, inode).value_or(v1::InodeRecord());
 }
@@ -101,6 +107,7 @@ v1::TokenClaims SnapshotWorld::TokenFor(const v1::InodeRecord& file) const {
   v1::TokenClaims claims;
   claims.set_inode(file.attributes().inode());
   claims.set_generation(file.file().generation());
+  if (const v1::Books now = books(); now.move_era() != 0) claims.set_issued_era(now.era());
   if (!DescribeLayers(view, InodeId(claims.inode()), file.file(), claims).ok()) claims.set_top(0);
   return claims;
 }
@@ -153,12 +160,13 @@ void SnapshotWorld::Reap(InodeId inode, bool is_orphan) {
   const v1::FileMap file = Inode(inode).file();
   v1::Command command;
   if (is_orphan) {
-    disks.Remove(TopLayerOf(inode, file), file.runs());
+    disks.Remove(TopLayerOf(inode, file), file.runs(), file.layout());
     command.mutable_remove_orphan()->set_inode(inode.value);
   } else {
     const auto trim = LoadRow<v1::TrimRecord>(rows, schema::TrimKey(inode)).value();
     if (!trim) return;
-    disks.Trim(TopLayerOf(inode, file), trim->runs(), file.generation(), file.cuts());
+    disks.Trim(TopLayerOf(inode, file), trim->runs(), file.generation(), file.cuts(),
+               file.layout());
     command.mutable_finish_trim()->set_inode(inode.value);
     command.mutable_finish_trim()->set_generation(trim->generation());
   }
@@ -166,6 +174,56 @@ void SnapshotWorld::Reap(InodeId inode, bool is_orphan) {
 }
 
 // A fold may be broken off at any chunk, as by a change of leader.
+bool SnapshotWorld::FoldChunks(const LayerPlan& plan, v1::LayerCommand::Step& step) {
+  const InodeId id(step.id());
+  const v1::LayerRecord& layer = plan.layer;
+  for (auto index = static_cast<uint32_t>(plan.upper_layer.folded_chunks());
+       index < EndOfRuns(plan.upper_layer.runs()); ++index) {
+    disks.Fold(id, layer, plan.upper, plan.upper_layer, index);
+    if (random.Chance(100)) return false;
+    if (!random.Chance(300)) continue;
+    step.set_kind(v1::LayerCommand::ADVANCE);
+    step.set_cursor(index + 1);
+    break;
+  }
+  if (!layer.cuts().empty()) {
+    disks.Trim(id, layer.runs(), layer.generation(), layer.cuts(), layer.layout());
+  }
+  return true;
+}
+
+// Orders run in parallel, so chunks beyond the committed cursor may be stored too.
+bool SnapshotWorld::MoveChunks(const LayerPlan& plan, v1::LayerCommand::Step& step) {
+  Result<v1::MoveOrder> order = DescribeMove(rows, InodeId(step.id()), plan.layer);
+  Require(order.has_value(), "rule E2: a move has lost a source");
+  if (!order) return false;
+  for (const v1::ChunkRun& run : RunsFrom(plan.layer.runs(), plan.layer.end_chunk())) {
+    for (uint32_t index = run.first(); index < EndOfRun(run); ++index) {
+      order->set_index(index);
+      const std::optional<size_t> blocks = disks.Move(*order);
+      if (random.Chance(300)) {
+        *late_order_.mutable_move() = *order;
+        late_order_.set_era(books().era());
+      }
+      if (step.kind() == v1::LayerCommand::ADVANCE_MOVE) return true;
+      if (random.Chance(100)) return false;
+      if (blocks) AddRun(*step.mutable_runs(), index, index + 1);
+      step.set_size_bytes(step.size_bytes() + (blocks.value_or(0) * bytes_per_block));
+      step.set_cursor(index + 1);
+      if (random.Chance(300)) step.set_kind(v1::LayerCommand::ADVANCE_MOVE);
+    }
+  }
+  return true;
+}
+
+// A deposed leader's order is carried out until its era ends. What only the trash has shown goes
+// without an era, and nobody reads the layer that it was moving to.
+void SnapshotWorld::RepeatLateOrder() {
+  if (!late_order_.has_move() || late_order_.era() < disks.era) return;
+  const auto highest = FindLayer(rows, InodeId(late_order_.move().sources(0).id())).value();
+  if (highest && highest->users() > 0) disks.Move(late_order_.move());
+}
+
 void SnapshotWorld::StepLayer(InodeId layer) {
   const Result<LayerPlan> plan = PlanLayerStep(rows, layer);
   if (!plan) return Require(false, "rule S7: " + plan.error().message());
@@ -174,33 +232,27 @@ void SnapshotWorld::StepLayer(InodeId layer) {
   if (plan->after_era > books().era()) {
     step.set_kind(v1::LayerCommand::RAISE_ERA);
   } else if (plan->after_era > disks.era) {
-    disks.era = books().era();
-    return;
+    return Heartbeat();
   }
   const v1::LayerRecord& record = plan->layer;
   if (step.kind() == v1::LayerCommand::REMOVE || step.kind() == v1::LayerCommand::EMPTY) {
-    disks.Remove(layer, record.runs());
+    disks.Remove(layer, record.runs(), record.layout());
   } else if (step.kind() == v1::LayerCommand::RELEASE) {
     ChunkRuns folded = record.runs();
     CutRuns(folded, record.folded_chunks());
-    disks.Remove(layer, folded);
+    disks.Remove(layer, folded, record.layout());
   } else if (step.kind() == v1::LayerCommand::END_FOLD) {
-    for (auto index = static_cast<uint32_t>(plan->upper_layer.folded_chunks());
-         index < EndOfRuns(plan->upper_layer.runs()); ++index) {
-      disks.Fold(layer, record, plan->upper, plan->upper_layer, index);
-      if (random.Chance(100)) return;
-      if (!random.Chance(300)) continue;
-      step.set_kind(v1::LayerCommand::ADVANCE);
-      step.set_cursor(index + 1);
-      break;
-    }
-    if (!record.cuts().empty())
-      disks.Trim(layer, record.runs(), record.generation(), record.cuts());
+    if (!FoldChunks(*plan, step)) return;
+  } else if (step.kind() == v1::LayerCommand::END_MOVE) {
+    if (!MoveChunks(*plan, step)) return;
   } else if (step.kind() == v1::LayerCommand::FREEZE) {
     command.add_recalled(step.id());
   }
   if (random.Chance(100)) return;
   ++counts[v1::LayerCommand::Kind_Name(step.kind())];
+  if (step.kind() == v1::LayerCommand::BEGIN_MOVE && record.has_code())
+    ++counts["moves of coded layers"];
+  if (plan->move.sources.size() > 1) ++counts["moves with several sources"];
   const v1::Outcome outcome = Apply(command);
   Require(outcome.code() == 0, "rule S6: a planned step fails: " + outcome.message());
 }
@@ -213,8 +265,7 @@ void SnapshotWorld::StepRemoval(InodeId directory, uint64_t era) {
   if (after_era > books().era()) {
     command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::RAISE_ERA);
   } else if (after_era > disks.era) {
-    disks.era = books().era();
-    return;
+    return Heartbeat();
   } else {
     v1::SnapshotCommand::Step& step = *command.mutable_snapshot()->add_steps();
     step.set_kind(v1::SnapshotCommand::COLLECT);
@@ -244,7 +295,16 @@ bool SnapshotWorld::Reclaim() {
   } else {
     Reap(id, key.starts_with(schema::kOrphanPrefix));
   }
+  RepeatLateOrder();
+  Require(disks.violation.empty(), disks.violation);
   return true;
+}
+
+void SnapshotWorld::Settle() {
+  int steps = 0;
+  while (Reclaim() && violation.empty()) {
+    Require(++steps < 100'000, "rule S6: the collector does not come to rest");
+  }
 }
 
 }  // namespace cairn::testing

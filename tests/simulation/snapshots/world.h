@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cairn/v1/command.pb.h"
+#include "metaserver/machine/layers/layer_steps.h"
 #include "metaserver/machine/snapshots/past_view.h"
 #include "namespace/rows/transaction.h"
 #include "tests/simulation/random.h"
@@ -53,6 +54,8 @@ class SnapshotWorld {
   // Runs a change that has no command here, under the observers.
   void Change(const std::function<Status(MetadataTransaction&)>& change);
   v1::Books books() const;
+  // The disks hear of the present era.
+  void Heartbeat();
   v1::InodeRecord Inode(InodeId inode) const;
   v1::TokenClaims TokenFor(const v1::InodeRecord& file) const;
 
@@ -63,6 +66,10 @@ class SnapshotWorld {
   // Does a part of the leader's work: a trim, a removal, or a step with a snapshot or a layer.
   // Returns false if there is none.
   bool Reclaim();
+  // Reclaims until nothing is left to do. No timer fires.
+  void Settle();
+  // It may only wait for an era, or break the step off.
+  void StepLayer(InodeId layer);
 
   void Require(bool holds, const std::string& what) {
     if (!holds && violation.empty()) violation = what;
@@ -79,17 +86,22 @@ class SnapshotWorld {
   std::map<InodeId, Blocks> contents;
   std::map<std::string, uint64_t> counts;
   std::string violation;
+  uint64_t bytes_per_block = kBlockSize;  // What a move reports for one block of the model.
 
  private:
   Tree Walk(InodeId top, bool reads);
   Node NodeOf(InodeId inode, bool reads);
   void Reap(InodeId inode, bool is_orphan);
-  void StepLayer(InodeId layer);
+  // These two return false if they are broken off. They may turn the step into one with a cursor.
+  bool FoldChunks(const LayerPlan& plan, v1::LayerCommand::Step& step);
+  bool MoveChunks(const LayerPlan& plan, v1::LayerCommand::Step& step);
+  void RepeatLateOrder();
   void StepRemoval(InodeId directory, uint64_t era);
 
   int64_t seconds_ = 0;
   uint64_t next_inode_ = 0;
   std::map<std::pair<InodeId, uint64_t>, uint64_t> eras_of_removals_;
+  v1::FoldChunksRequest late_order_;
 };
 
 }  // namespace cairn::testing

@@ -7,7 +7,7 @@
 
 #include "metaserver/reports/health/health.h"
 #include "metaserver/reports/search/file_search.h"
-#include "namespace/locate.h"
+#include "rpc/locate.h"
 #include "namespace/rows/schema.h"
 #include "tests/metaserver/leader/disks/cluster_fixture.h"
 

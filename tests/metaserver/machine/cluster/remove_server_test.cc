@@ -122,6 +122,48 @@ TEST_P(RuleC3GiveUp, AServerThatIsLeftOnlyInLostGroupsIsRemovedWithoutAWord) {
   EXPECT_TRUE(Stored(1).lost());
 }
 
+// Groups 1 to 3 and 4 to 6 are two sets of the code 2+1.
+class RuleE7GiveUp : public RuleC3GiveUp {
+ protected:
+  Code CreateSets(std::initializer_list<uint32_t> servers) {
+    v1::Command command;
+    command.mutable_set_layout()->set_inode(kRootInode.value);
+    v1::ErasureCode& code = *command.mutable_set_layout()->mutable_later()->mutable_code();
+    code.set_data_parts(2);
+    code.set_parity_parts(1);
+    EXPECT_EQ(fs_.Run(command), Code::kOk);
+    command.mutable_create_groups()->set_pool(2);
+    for (const uint32_t server : servers) command.mutable_create_groups()->add_servers(server);
+    return fs_.Run(command);
+  }
+  uint32_t CodedGeneration() {
+    return fs_.Find<v1::Pool>(schema::PoolKey(PoolId(2)))->generation();
+  }
+};
+CAIRN_OVER_BOTH_STORES(RuleE7GiveUp);
+
+TEST_P(RuleE7GiveUp, PartsAreLostOnlyWhenTooFewOfTheirSetAreLeft) {
+  ASSERT_EQ(Namespace::CodeOf(Join("d", 1)), Code::kOk);
+  ASSERT_EQ(CreateSets({1, 2, 3, 2, 3, 4}), Code::kOk);
+  EXPECT_EQ(GiveUp(1, 1).lost_groups(), 0U);
+  EXPECT_FALSE(IsKnown(1));
+  EXPECT_FALSE(Stored(1).lost());
+  EXPECT_EQ(CodedGeneration(), 1U);
+
+  EXPECT_EQ(GiveUp(2, 2).lost_groups(), 1U);
+  EXPECT_TRUE(Stored(2).lost());
+  EXPECT_FALSE(Stored(4).lost());
+  EXPECT_EQ(CodedGeneration(), 2U);
+}
+
+TEST_P(RuleE7GiveUp, AllPartsOfASetOnTheDiskCount) {
+  ASSERT_EQ(CreateSets({1, 1, 2, 1, 2, 3}), Code::kOk);
+  EXPECT_EQ(GiveUp(1, 3).lost_groups(), 2U);
+  EXPECT_TRUE(Stored(1).lost());
+  EXPECT_TRUE(Stored(2).lost());
+  EXPECT_FALSE(Stored(4).lost());
+}
+
 }  // namespace
 
 }  // namespace cairn::testing

@@ -1,3 +1,4 @@
+#include "common/cluster_version.h"
 #include "namespace/pools.h"
 #include "tests/metaserver/machine/apply/namespace.h"
 
@@ -134,6 +135,96 @@ TEST_P(SetLayoutTest, WhatMakesNoSenseIsRefusedAndMakesNoPool) {
   EXPECT_EQ(fs_.Run(nowhere), Code::kNotFound);
   EXPECT_FALSE(fs_.Inode("/d").has_layout_policy());
   EXPECT_FALSE(fs_.Find<v1::Pool>(schema::PoolKey(PoolId(2))).has_value());
+}
+
+class SetLaterLayoutTest : public SetLayoutTest {
+ protected:
+  static v1::LaterLayout Coded(uint32_t data_parts, uint32_t parity_parts) {
+    v1::LaterLayout later;
+    later.mutable_code()->set_data_parts(data_parts);
+    later.mutable_code()->set_parity_parts(parity_parts);
+    return later;
+  }
+  Code SetLater(const v1::LaterLayout& later) {
+    v1::Command command;
+    command.mutable_set_layout()->set_inode(fs_.Resolve("/d").value);
+    *command.mutable_set_layout()->mutable_later() = later;
+    return fs_.Run(command);
+  }
+  v1::LayoutPolicy Stored() { return fs_.Inode("/d").layout_policy(); }
+  v1::Pool LaterPool() {
+    return fs_.Find<v1::Pool>(schema::PoolKey(PoolId(Stored().later_pool()))).value_or(v1::Pool());
+  }
+};
+CAIRN_OVER_BOTH_STORES(SetLaterLayoutTest);
+
+TEST_P(SetLaterLayoutTest, NewFilesAreWrittenAsCopiesAndCodedLater) {
+  ASSERT_EQ(SetLater(Coded(4, 2)), Code::kOk);
+  EXPECT_EQ(LaterPool().copies(), 1U);
+  EXPECT_EQ(LaterPool().code().data_parts(), 4U);
+  fs_.MakeFile("/d/file");
+  EXPECT_EQ(CopiesOf("/d/file"), 3U);
+  const v1::FilePlacement placement = fs_.Inode("/d/file").file().placement();
+  EXPECT_EQ(placement.later_pool(), LaterPool().id());
+  EXPECT_EQ(placement.after_seconds(), kDefaultIdleSeconds);
+}
+
+TEST_P(SetLaterLayoutTest, OneCopyDoesNotTakeACodedPool) {
+  ASSERT_EQ(SetLater(Coded(4, 2)), Code::kOk);
+  ASSERT_EQ(SetLayout("/d", 1, 0), Code::kOk);
+  EXPECT_EQ(Stored().later_pool(), 2U);
+  EXPECT_EQ(Stored().pool(), 3U);
+}
+
+TEST_P(SetLaterLayoutTest, ABadCodeIsRefusedAndMakesNoPool) {
+  ASSERT_EQ(SetLayout("/d", 0, kMaxChunkSize), Code::kOk);
+  for (const auto& later :
+       {Coded(4, 0), Coded(0, 2), Coded(1, 2), Coded(20, 2), Coded(4, 9), Coded(UINT32_MAX, 2)}) {
+    EXPECT_EQ(SetLater(later), Code::kInvalidArgument) << later.ShortDebugString();
+  }
+  EXPECT_FALSE(fs_.Find<v1::Pool>(schema::PoolKey(PoolId(2))).has_value());
+}
+
+TEST_P(SetLaterLayoutTest, EachDataPartNeedsACellOfTheChunk) {
+  EXPECT_EQ(SetLater(Coded(8, 3)), Code::kInvalidArgument);
+  ASSERT_EQ(SetLayout("/d", 0, k4Mebi), Code::kOk);
+  EXPECT_EQ(SetLater(Coded(8, 3)), Code::kOk);
+  EXPECT_EQ(SetLayout("/d", 0, kMinChunkSize), Code::kInvalidArgument);
+}
+
+TEST_P(SetLaterLayoutTest, AnIdleTimeLastsUntilCodingEnds) {
+  v1::LaterLayout idle;
+  idle.set_after_seconds(60);
+  EXPECT_EQ(SetLater(idle), Code::kInvalidArgument);
+  ASSERT_EQ(SetLater(Coded(4, 2)), Code::kOk);
+  ASSERT_EQ(SetLater(idle), Code::kOk);
+  ASSERT_EQ(SetLater(Coded(2, 1)), Code::kOk);
+  EXPECT_EQ(Stored().after_seconds(), 60U);
+  ASSERT_EQ(SetLater(Coded(0, 0)), Code::kOk);
+  EXPECT_EQ(Policy("/d"), "pool: 1");
+}
+
+TEST_P(SetLaterLayoutTest, ALaterClassKeepsTheCopiesAndOutlastsACode) {
+  v1::LaterLayout slow;
+  slow.set_disk_class("hdd");
+  ASSERT_EQ(SetLater(slow), Code::kOk);
+  const uint32_t replicated = LaterPool().id();
+  EXPECT_EQ(LaterPool().copies(), 3U);
+  ASSERT_EQ(SetLater(Coded(4, 2)), Code::kOk);
+  EXPECT_EQ(LaterPool().disk_class(), "hdd");
+  ASSERT_EQ(SetLater(Coded(0, 0)), Code::kOk);
+  EXPECT_EQ(LaterPool().id(), replicated);
+  slow.set_disk_class("");
+  ASSERT_EQ(SetLater(slow), Code::kOk);
+  EXPECT_EQ(Stored().later_pool(), 0U);
+}
+
+TEST_P(SetLaterLayoutTest, ItNeedsTheClusterVersionOfMoves) {
+  fs_.StartOverAt(kMovesClusterVersion - 1);
+  fs_.MakeDirectory("/d");
+  EXPECT_EQ(SetLater(Coded(4, 2)), Code::kNotSupported);
+  ASSERT_EQ(fs_.Run(UpgradeTo()), Code::kOk);
+  EXPECT_EQ(SetLater(Coded(4, 2)), Code::kOk);
 }
 
 }  // namespace

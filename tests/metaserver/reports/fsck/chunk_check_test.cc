@@ -2,7 +2,7 @@
 
 #include <sys/stat.h>
 
-#include "namespace/locate.h"
+#include "rpc/locate.h"
 #include "namespace/rows/schema.h"
 #include "tests/metaserver/leader/disks/cluster_fixture.h"
 

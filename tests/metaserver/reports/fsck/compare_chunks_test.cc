@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "metaserver/reports/fsck/stored_listings.h"
-#include "namespace/locate.h"
+#include "rpc/locate.h"
 #include "tests/metaserver/store/memory_store.h"
 
 namespace cairn {

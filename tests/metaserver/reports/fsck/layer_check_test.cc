@@ -8,7 +8,7 @@
 #include "metaserver/reports/fsck/files_in_range.h"
 #include "metaserver/reports/search/file_paths.h"
 #include "metaserver/reports/search/file_search.h"
-#include "namespace/locate.h"
+#include "rpc/locate.h"
 #include "tests/metaserver/leader/reclaim/layer_fixture.h"
 
 namespace cairn {

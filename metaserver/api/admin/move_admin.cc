@@ -1,0 +1,55 @@
+#include "metaserver/api/admin/move_admin.h"
+
+#include <utility>
+
+#include "common/cluster_version.h"
+#include "metaserver/api/admin/layout_apply.h"
+#include "metaserver/leader/disks/cluster_shape.h"
+#include "metaserver/leader/moves/move_backlog.h"
+#include "metaserver/machine/rows/timers.h"
+#include "metaserver/reports/overview/layout_status.h"
+#include "metaserver/runtime/outcome.h"
+
+namespace cairn {
+
+Result<v1::ApplyLayoutResponse> MoveAdmin::Apply(const v1::ApplyLayoutRequest& request) const {
+  if (!parts_.state.Serves()) return Fail(NotLeaderError());
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps.Get());
+  const std::unique_ptr<ReadView> view = parts_.state.View();
+  ASSIGN_OR_RETURN(const v1::StateRecord state, LoadState(*view));
+  if (map->cluster_version < kMovesClusterVersion) {
+    return Fail(ErrorCode::kNotSupported,
+                "this needs cluster version 4: run 'cairn upgrade finalize'");
+  }
+  // Until then, a row need not name its directory.
+  if (!state.books().has_names()) {
+    return Fail(ErrorCode::kBusy, "the upgrade is still indexing the files; try again later");
+  }
+  ASSIGN_OR_RETURN(ApplyPage page, PlanLayoutApply(*view, *map, request));
+  if (request.is_dry_run() || page.steps.steps().empty()) return page.response;
+  if (parts_.has_older_mounts()) return Fail(ErrorCode::kBusy, "{}", mover_.FindHold());
+  v1::Command command;
+  *command.mutable_layer() = std::move(page.steps);
+  const Status status = StatusOfOutcome(parts_.state.ProposeAndWait(std::move(command)));
+  if (status.code() != ErrorCode::kStaleHandle) RETURN_IF_ERROR(status);
+  return page.response;
+}
+
+Result<v1::LayoutStatus> MoveAdmin::Describe() const {
+  if (!parts_.state.Serves()) return Fail(NotLeaderError());
+  ASSIGN_OR_RETURN(const std::shared_ptr<const MapSnapshot> map, parts_.maps.Get());
+  v1::LayoutStatus status =
+      DescribePools(LookAtShape(*map, parts_.registry, parts_.tasks.clock().WallNow()));
+  RETURN_IF_ERROR(
+      AddTimersToBacklog(*parts_.state.View(), MillisecondsAfter(parts_.state.Now()), status));
+  MoveReport report = mover_.report();
+  const std::string hold = mover_.FindHold();
+  if (!hold.empty()) report.obstacles.insert(hold);
+  AddMoves(report, status);
+  status.set_is_paused(map->settings.moves_paused());
+  status.set_is_urgent(mover_.is_urgent());
+  status.set_load_bytes_per_second(load_limit_.rate());
+  return status;
+}
+
+}  // namespace cairn

@@ -1,0 +1,19 @@
+// How many hosts or disks a pool can lose before some of its data cannot be read. Pure.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "cairn/v1/layouts.pb.h"
+#include "metaserver/placement/plan_moves.h"
+
+namespace cairn {
+
+// Returns the tolerance of groups that would be created now, or nullopt if the disks are too few.
+std::optional<v1::FaultTolerance> PlanTolerance(const ClusterShape& shape, const v1::Pool& pool);
+
+// Returns that of the weakest group or set of each pool, as planned if it has none. It is nullopt
+// for a pool with data that cannot be read.
+std::map<PoolId, std::optional<v1::FaultTolerance>> MeasureTolerances(const ClusterShape& shape);
+
+}  // namespace cairn

@@ -1,0 +1,376 @@
+"""Files that move between pools, and erasure coding (docs/operations/layouts.md)."""
+
+import collections
+import errno
+import itertools
+import os
+import random
+import re
+import sqlite3
+import subprocess
+import time
+
+from files.classes_test import answer, refuses
+from files.layout_test import MIB, where, write
+from hand_made import hand_made_cluster
+from harness import binaries, cluster, main, run, scaled, sha256, wait_until
+from recovery import backup_test
+from replication.repair_test import server_id
+from replication.scrub_test import flip
+
+
+def user(*words):
+    return run(binaries() / "cairn", *words)
+
+
+def coded_directory(c, name="cold", after="1d", chunk_size="4M"):
+    (c.mount / name).mkdir()
+    c.cairn("layout", "set", c.mount / name, "--code", "4+2", "--after", after, "--chunk-size",
+            chunk_size, "--less-safe")
+    return c.mount / name
+
+
+def apply(c, path, *layout):
+    if layout:
+        c.cairn("layout", "set", path, "-R", "--less-safe", *layout)
+    c.cairn("layout", "apply", path, "-R", "--less-safe", "--wait", timeout=600)
+
+
+def uncached(path):
+    run("dd", f"if={path}", "iflag=nocache", "count=0", "status=none")
+    return sha256(path)
+
+
+def stored_bytes(c, servers):
+    total = 0
+    for path in itertools.chain.from_iterable(c.chunk_files(n + 1) for n in range(servers)):
+        try:
+            total += path.stat().st_blocks * 512
+        except FileNotFoundError:
+            pass
+    return total
+
+
+def is_coded(c, path):
+    return all("part_groups" in chunk and chunk["part_groups"]
+               for chunk in where(c, path)["chunks"] if chunk.get("written"))
+
+
+def identity(path):
+    status = path.stat()
+    return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+
+
+def data_ranges(path):
+    ranges = []
+    with open(path, "rb") as file:
+        end = 0
+        while True:
+            try:
+                start = os.lseek(file.fileno(), end, os.SEEK_DATA)
+            except OSError as error:
+                assert error.errno == errno.ENXIO
+                return ranges
+            end = os.lseek(file.fileno(), start, os.SEEK_HOLE)
+            ranges.append((start, end))
+
+
+def write_odd_files(directory):
+    """A dense file, a sparse one, and one that was cut within a block."""
+    write(directory / "dense", 9 * MIB + 17)
+    for offset in (0, 5 * MIB + 4096, 21 * MIB):
+        backup_test.write_at(directory / "sparse", offset, os.urandom(300 * 1024))
+    write(directory / "cut", 8 * MIB)
+    os.truncate(directory / "cut", 5 * MIB + 1234)
+    return {path: sha256(path) for path in directory.iterdir()}
+
+
+def assert_digests(digests):
+    assert {path: uncached(path) for path in digests} == digests
+
+
+def snapshots_and_clones_are_coded_and_nothing_seems_changed():
+    size = scaled(48, 2048) * MIB
+    with cluster(meta=1, chunkservers=3) as c:
+        cold = coded_directory(c, chunk_size="16M")
+        write(cold / "file", size)
+        for number in range(3):
+            user("snapshot", "create", cold, f"s{number}")
+            backup_test.write_at(cold / "file", number * size // 4, os.urandom(size // 8))
+        for name in ("clone", "removed"):
+            user("clone", cold / "file", cold / name)
+        (cold / "removed").unlink()
+        backup_test.write_at(cold / "sparse", 40 * MIB, os.urandom(MIB))
+        user("snapshot", "create", cold, "last")
+        files = [*cold.iterdir(), *cold.glob(".snapshots/*/file")]
+        before = {path: (sha256(path), identity(path), data_ranges(path)) for path in files}
+
+        refuses(c, 6, "--less-safe", "layout", "apply", cold, "-R")
+        assert "4+2" in c.cairn("layout", "apply", cold, "-R", "--dry-run").stdout
+        assert not is_coded(c, cold / "file")
+        apply(c, cold)
+        distinct = size + 3 * (size // 8) + MIB
+        print(f"stored {100 * stored_bytes(c, 3) / distinct:.1f} % of the distinct blocks")
+        assert stored_bytes(c, 3) <= 1.53 * distinct
+        assert before == {path: (uncached(path), identity(path), data_ranges(path))
+                          for path in files}
+        assert user("snapshot", "diff", cold, "last").stdout == ""
+        assert is_coded(c, cold / "file") and "4+2" in c.cairn("layout", "status").stdout
+        for chunk in where(c, cold / "file")["chunks"]:
+            parts = collections.Counter(member["server"] for member in chunk["members"])
+            assert sorted(parts.values()) == [2, 2, 2]
+
+        coded = stored_bytes(c, 3)
+        backup_test.write_at(cold / "clone", 8192, os.urandom(4096))
+        assert stored_bytes(c, 3) - coded <= 3 * 3 * 4096  # Each chunk file has its checksums too.
+        assert uncached(cold / "file") == before[cold / "file"][0]
+        c.cairn("fsck")
+
+        for name in ("s0", "s1", "s2", "last"):
+            user("snapshot", "rm", cold, name)
+        run("rm", "-r", cold)
+        c.empty_trash()
+        wait_until(lambda: stored_bytes(c, 3) == 0, 90, "all space to return")
+
+
+def bad_layouts_are_refused():
+    with cluster(meta=1, chunkservers=2, copies=2) as c:
+        for code in ("4+0", "1+2", "20+9", "4,2", "2+2"):
+            refuses(c, 2, "4+2", "layout", "set", c.mount, "--code", code)
+        refuses(c, 2, "needs 3 disks", "layout", "set", c.mount, "--code", "auto")
+        refuses(c, 2, "at least 2.0 MiB", "layout", "set", c.mount, "--code", "8+4",
+                "--chunk-size", "1M")
+        refuses(c, 2, "needs a code", "layout", "set", c.mount, "--after", "1h")
+
+
+def any_two_lost_disks_are_read_around_and_three_are_named():
+    with cluster(meta=1, chunkservers=6) as c:
+        c.cairn("repair", "grace", "1h")
+        cold = coded_directory(c)
+        write_odd_files(cold)
+        apply(c, cold)
+        backup_test.write_at(cold / "dense", 4096, os.urandom(5000))  # This layer lacks chunks.
+        digests = {path: sha256(path) for path in cold.iterdir()}
+        apply(c, cold)
+        for pair in itertools.combinations(range(1, 7), 2):
+            for number in pair:
+                c.kill("chunk", number)
+            assert_digests(digests)
+            for number in pair:
+                c.start("chunk", number)
+            c.wait_healthy()
+        c.kill("chunk", 1)
+        wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the disk to be missed")
+        user("snapshot", "create", cold, "degraded")
+        assert uncached(cold / ".snapshots/degraded/dense") == digests[cold / "dense"]
+        for number in (2, 3):
+            c.kill("chunk", number)
+        wait_until(lambda: "/cold/dense" in c.cairn("health", check=False).stdout, 90,
+                   "health to name the file")
+        mount = c.root / "impatient"
+        mount.mkdir()
+        c.mounts.append(mount)
+        c.cairn("mount", mount, "-o", "timeout=3")
+        failed = run("cat", mount / "cold/dense", check=False, errors="replace")
+        assert "Input/output error" in failed.stderr
+        run("umount", mount)
+
+
+def lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained():
+    with cluster(meta=1, chunkservers=7) as c:
+        c.cairn("repair", "grace", "1s")
+        cold = coded_directory(c)
+        digests = write_odd_files(cold)
+        apply(c, cold)
+        parts = sorted(c.chunk_files(4), key=lambda path: -path.stat().st_blocks)
+        damaged = {path: sha256(path) for path in parts[:2]}
+        c.stop("chunk", 4)
+        flip(parts[0], 100)
+        parts[1].unlink()
+        c.start("chunk", 4)
+        c.wait_healthy(ignore=("CHECKSUM_ERROR",))
+        c.cairn("scrub", "start", "--wait", check=False)
+        assert {path: sha256(path) for path in damaged} == damaged
+
+        c.cairn("server", "drain", server_id(c, 7), "--wait", timeout=300)
+        wait_until(lambda: not c.chunk_files(7), 60, "the drained disk to be empty")
+        for number in (1, 2):
+            c.kill("chunk", number)
+        wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the disks to be missed")
+        c.wait_healthy(ignore=("CHUNKSERVER_DOWN", "CHECKSUM_ERROR"))
+        c.kill("chunk", 3)  # No other disk has more than two parts of a chunk.
+        assert_digests(digests)
+
+
+def files_in_use_move_between_copies_and_parts():
+    with cluster(meta=1, chunkservers=3, mounts=2) as c:
+        directory = coded_directory(c)
+        chance = random.Random(68)
+        model = bytearray(os.urandom(12 * MIB))
+        (directory / "image").write_bytes(model)
+        still = write(directory / "still", 9 * MIB)
+        database = sqlite3.connect(directory / "db", isolation_level=None)
+        database.execute("create table t (number integer primary key, filling blob)")
+        layouts = itertools.cycle([("--code", "4+2"), ("--code", "off", "--copies", 1),
+                                   ("--copies", 3)])
+        longest = rows = 0
+        with (open(directory / "image", "r+b", buffering=0) as image,
+              open(c.mounts[1] / "cold/still", "rb", buffering=0) as paused):
+            head = paused.read(4096)
+            for layout in itertools.islice(layouts, scaled(3, 30)):
+                c.cairn("layout", "set", directory, "--less-safe", *layout)
+                mover = subprocess.Popen(
+                    [binaries() / "cairn", "layout", "apply", directory, "--less-safe", "--wait",
+                     "--timeout", "300", "--dir", c.directory], stdout=subprocess.DEVNULL)
+                while mover.poll() is None:
+                    offset = chance.randrange(len(model))
+                    data = chance.randbytes(chance.choice((100, 4096, 300_000)))
+                    began = time.monotonic()
+                    os.pwrite(image.fileno(), data, offset)
+                    os.fsync(image.fileno())
+                    longest = max(longest, time.monotonic() - began)
+                    model[offset:offset + len(data)] = data
+                    if chance.random() < 0.02:
+                        size = chance.randrange(8 * MIB, 14 * MIB)
+                        image.truncate(size)
+                        model = model[:size].ljust(size, b"\0")
+                    database.execute("insert into t values (null, randomblob(20000))")
+                    rows += 1
+                assert mover.returncode == 0
+                assert (c.mounts[1] / "cold/image").read_bytes() == model
+            assert os.lseek(paused.fileno(), 5 * MIB, os.SEEK_DATA) == 5 * MIB
+            paused.seek(4096)
+            assert head + paused.readall() == (directory / "still").read_bytes()
+        assert uncached(directory / "still") == still
+        assert database.execute("pragma integrity_check").fetchone() == ("ok",)
+        assert database.execute("select count(*) from t").fetchone() == (rows,)
+        database.close()
+        print(f"{rows} rounds; the longest write and fsync took {longest:.2f} s")
+        assert where(c, directory / "still")["copies"] == 3
+        c.cairn("fsck")
+
+
+def data_that_another_tree_keeps_stays_safe():
+    with cluster(meta=1, chunkservers=3) as c:
+        important, scratch = c.mount / "important", c.mount / "scratch"
+        for directory in (important, scratch):
+            directory.mkdir()
+        for name in ("moved", "cloned"):
+            write(important / name, 2 * MIB)
+        write(scratch / "own", 2 * MIB)
+        user("clone", important / "cloned", scratch / "clone")
+        user("snapshot", "create", important, "nightly")
+        (important / "moved").rename(scratch / "moved")
+        (important / "cloned").unlink()
+        apply(c, scratch, "--copies", 1)
+        copies = {path.name: len(where(c, path)["chunks"][0]["members"])
+                  for path in scratch.iterdir()}
+        assert copies == {"own": 1, "moved": 3, "clone": 3}
+
+
+def idle_files_move_by_themselves_unless_paused():
+    with cluster(meta=1, chunkservers=3) as c:
+        cold = coded_directory(c, after="1s")
+        c.cairn("layout", "pause")
+        digests = {cold / "large": write(cold / "large", 2 * MIB),
+                   cold / "small": write(cold / "small", MIB // 2)}
+        wait_until(lambda: answer(c, "layout", "status").get("due", {}).get("count") == "1", 30,
+                   "the file to become due")
+        assert "paused" in c.cairn("layout", "status").stdout and not is_coded(c, cold / "large")
+        c.cairn("layout", "resume")
+        wait_until(lambda: is_coded(c, cold / "large"), 60, "the file to be coded")
+        assert not is_coded(c, cold / "small")
+        assert_digests(digests)
+        os.truncate(cold / "large", 1000)
+        wait_until(lambda: not is_coded(c, cold / "large"), 60, "the small file to return")
+
+
+def load(file_count):
+    with cluster(meta=1, chunkservers=6) as c:
+        c.give_disks(1024)
+        cold = coded_directory(c, chunk_size="16M")
+        (c.root / "source").mkdir()
+        for number in range(file_count):
+            run("sh", "-c", f"openssl rand {3072 * MIB // file_count // 3} >{c.root}/third && "
+                f"cat {c.root}/third {c.root}/third {c.root}/third >{c.root}/source/{number}")
+        began = time.monotonic()
+        run("cp", "-r", c.root / "source", cold, timeout=900)
+        print(f"loaded 3 GiB as {file_count} files in {time.monotonic() - began:.0f} s")
+        run("diff", "-r", c.root / "source", cold / "source", timeout=900)
+
+
+def six_disks_of_one_gibibyte_take_three_as_many_files():
+    load(300)
+
+
+def six_disks_of_one_gibibyte_take_three_as_one_file():
+    load(1)
+
+
+def restore_after(prepare, change):
+    """Restores the backup that `prepare` saves, after `change` has moved the files."""
+    with hand_made_cluster(metaservers=1, chunkservers=3) as c:
+        cold = c.mount / "cold"
+        cold.mkdir()
+        c.cairn("layout", "set", cold, "--chunk-size", "4M")
+        write_odd_files(cold)
+        user("snapshot", "create", cold, "old")
+        backup_test.write_at(cold / "dense", MIB, os.urandom(2 * MIB))
+        write(cold / "unshared", 30 * MIB)
+        digests = {path.relative_to(c.mount): sha256(path)
+                   for path in (*cold.iterdir(), *cold.glob(".snapshots/old/*"))}
+        prepare(c, cold, lambda: backup_test.backup(c, "save", c.root / "saved"))
+        change(c, cold)
+        run("umount", c.mount)
+        backup_test.swap_metaservers(c, "old")
+        backup_test.restart_chunkservers(c, list(c.chunks))
+        restored = run(binaries() / "cairn", "meta", "backup", "restore", c.root / "saved",
+                       "--meta", f"{c.frames[1]}/{c.grpc[1].split(':')[1]}", "--tls-dir",
+                       c.directory / "tls", check=False)
+        affected = re.findall(r"^\d+ +\d+ +(\d+) +(\d+) +(\d+) ", restored.stdout, re.MULTILINE)
+        assert set(affected) == {("0", "0", "0")}, restored  # They are only unverified.
+        accept = re.search(r"--accept (\d+)", restored.stdout)
+        backup_test.backup(c, "confirm", *(("--accept", accept[1]) if accept else ()))
+        mount = backup_test.mount_again(c)
+        assert_digests({mount / path: digest for path, digest in digests.items()})
+        c.wait_healthy()
+        c.cairn("fsck")
+        c.cairn("layout", "resume")
+        apply(c, mount / "cold", "--code", "off", "--copies", 3)
+        assert_digests({mount / path: digest for path, digest in digests.items()})
+
+
+def a_backup_from_before_the_pool_and_two_moves_is_restored():
+    def move_twice(c, cold):
+        apply(c, cold, "--copies", 2)
+        apply(c, cold, "--code", "4+2")
+    restore_after(lambda c, cold, save: save(), move_twice)
+
+
+def a_backup_from_the_middle_of_a_move_is_restored():
+    def begin(c, cold, save):
+        c.cairn("layout", "set", cold, "--code", "4+2", "--less-safe")
+        c.kill("chunk", 3)  # The moves begin, and wait for the third disk.
+        c.cairn("layout", "apply", cold, "-R", "--less-safe")
+        wait_until(lambda: answer(c, "layout", "status").get("obstacles"), 60, "the moves to wait")
+        c.cairn("layout", "pause")
+        c.start("chunk", 3)
+        c.wait_healthy(ignore=("LAYOUT_STUCK",))
+        save()
+
+    def finish(c, cold):
+        c.cairn("layout", "resume")
+        apply(c, cold)
+    restore_after(begin, finish)
+
+
+if __name__ == "__main__":
+    main(snapshots_and_clones_are_coded_and_nothing_seems_changed, bad_layouts_are_refused,
+         any_two_lost_disks_are_read_around_and_three_are_named,
+         lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained,
+         files_in_use_move_between_copies_and_parts, idle_files_move_by_themselves_unless_paused,
+         data_that_another_tree_keeps_stays_safe,
+         six_disks_of_one_gibibyte_take_three_as_many_files,
+         six_disks_of_one_gibibyte_take_three_as_one_file,
+         a_backup_from_before_the_pool_and_two_moves_is_restored,
+         a_backup_from_the_middle_of_a_move_is_restored)
