@@ -9,8 +9,8 @@ namespace cairn::client {
 struct Route {
   PgId group;
   Epoch epoch;
-  ServerId server;  // This is the primary, unless a read has chosen another copy.
-  Address address;  // All disks of a chunkserver share its address.
+  ServerId server;        // This is the primary, unless a read has chosen another copy.
+  Address address;        // All disks of a chunkserver share its address.
   bool is_coded = false;  // The group has one part of the chunk, and is the first that has a disk.
 };
 

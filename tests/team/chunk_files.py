@@ -10,6 +10,7 @@ from machines import Disk
 from store_rows import stored_keys
 
 CHUNK_BYTES = 16 << 20
+FIRST_MOVED_LAYER = 1 << 44
 
 
 def chunk_files(disk: Disk) -> list[pathlib.Path]:
@@ -45,6 +46,9 @@ def differing_replicas(disks: dict[str, Disk], copies: dict[str, int]) -> list[s
             replicas.setdefault(path.name, {})[server] = digest
     if not replicas:
         return ["there are no chunk files"]
+    for chunk, digests in list(replicas.items()):
+        if not digests and copies[chunk] == 1 and int(chunk[:16], 16) >= FIRST_MOVED_LAYER:
+            del replicas[chunk]  # An empty part needs no file. The scrub finds a lost one.
     return [f"the {copies.get(chunk, 0)} replicas of {chunk} are {digests}"
             for chunk, digests in replicas.items()
             if len(set(digests.values())) > 1 or len(digests) != copies.get(chunk)]

@@ -66,6 +66,19 @@ void LayerCalls::AwaitRows(const ChunkGroups& groups, std::span<const uint64_t> 
   } while (!deadline.Passed() && parts_.workers.foreign.Pause(kForeignRowLook));
 }
 
+// The first refresh may have been requested before the rows were wanted.
+void LayerCalls::RenewRows(const GroupSet& set) {
+  const Deadline deadline = Deadline::After(kForeignRowWait);
+  for (int round = 0; round < 2; ++round) {
+    const uint64_t refreshes = parts_.table.refreshes();
+    for (uint32_t part = 0; part < set.code.parts(); ++part) parts_.table.Want(set.At(part));
+    parts_.table.WantRefresh();
+    while (parts_.table.refreshes() == refreshes) {
+      if (deadline.Passed() || !parts_.workers.foreign.Pause(kForeignRowLook)) return;
+    }
+  }
+}
+
 Result<ServerId> LayerCalls::FindPrimary(PgId group) const {
   const GroupRowPtr row = parts_.table.Current(group).row;
   if (row != nullptr && row->is_lost) {

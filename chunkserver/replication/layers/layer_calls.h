@@ -31,6 +31,8 @@ class LayerCalls {
 
   // Requests the rows that are unknown or older than these epochs, and waits briefly for them.
   void AwaitRows(const ChunkGroups& groups, std::span<const uint64_t> epochs = {});
+  // Fetches the rows of the set anew, and waits briefly for them. Those of other disks may be old.
+  void RenewRows(const GroupSet& set);
   // Returns whether the group's primary has recently failed to answer.
   bool IsSilent(PgId group) const;
   bool IsOwn(PgId group) const { return parts_.table.Current(group).role == OwnRole::kPrimary; }

@@ -157,9 +157,17 @@ void PartRepair::RepairSoon(PgId group, ChunkId part) {
   });
 }
 
+// The other groups may have moved to other disks since this one last called them.
 Result<PartRepair::PartSizes> PartRepair::ListFromOthers(const GroupRow& row) {
   ASSIGN_OR_RETURN(const GroupSet set, FindSet(row));
   calls_.AwaitRows({set, 0});
+  if (Result<PartSizes> parts = ListFromKnownDisks(row, set)) return parts;
+  calls_.RenewRows(set);
+  return ListFromKnownDisks(row, set);
+}
+
+Result<PartRepair::PartSizes> PartRepair::ListFromKnownDisks(const GroupRow& row,
+                                                             const GroupSet& set) {
   PartSizes parts;
   uint32_t answered = 0;
   Status failure;

@@ -42,6 +42,7 @@ class PartRepair {
   Result<GroupSet> FindSet(const GroupRow& row) const;
   // Returns the parts that the group should have, judging by the others of its set.
   Result<PartSizes> ListFromOthers(const GroupRow& row);
+  Result<PartSizes> ListFromKnownDisks(const GroupRow& row, const GroupSet& set);
   Status RebuildListed(const GroupRow& row, const PartSizes& parts);
   // Returns the bytes that were stored.
   Result<uint64_t> Restore(const GroupRow& row, ChunkId part, Scope scope);

@@ -4,6 +4,7 @@
 
 #include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/rows/add_event.h"
+#include "metaserver/placement/group_row.h"
 #include "metaserver/placement/plan_loss.h"
 #include "namespace/pools.h"
 #include "rpc/pool_layout.h"
@@ -42,6 +43,15 @@ Result<Losses> LookAtLosses(ServerId server, const MetadataTransaction& txn) {
     ASSIGN_OR_RETURN(const auto group,
                      LoadRow<v1::PlacementGroup>(txn, schema::GroupKey(PgId(number))));
     if (!group) continue;
+    // It has lost its disk before, and was waiting for a rebuild.
+    if (group->holds_parts() && !group->lost() && group->members().empty()) {
+      ASSIGN_OR_RETURN(const bool is_kept, CanBeDecodedWithout(server, *group, txn));
+      if (is_kept) continue;
+      v1::PlacementGroup& next = losses.groups.emplace_back(*group);
+      next.set_lost(true);
+      BeginEpoch(*group, next);
+      continue;
+    }
     std::optional<LossPlan> plan = PlanLoss(*group, server);
     if (!plan) continue;
     if (plan->loss == GroupLoss::kLost && group->holds_parts()) {

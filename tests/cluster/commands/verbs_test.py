@@ -179,8 +179,8 @@ def prepare(made):
         os.fsync(file)
     wait_until(lambda: json.loads(made.cairn("df", "--json").stdout)["stored_bytes"] == "1048576",
                30, "df to count the file")
-    for disk in (1, 2, 3):  # What is detected depends on the machine.
-        made.cairn("disk", "set", disk, "--class", "hdd")
+    for disk in made.status()["chunkservers"]:  # What is detected depends on the machine.
+        made.cairn("disk", "set", disk["server"], "--class", "hdd")
     status = made.status()
     return {"root": made.root, "dev": made.directory, "mount": made.mount,
             "id": status["cluster_id"], "session": status["sessions"][0]["session"]}

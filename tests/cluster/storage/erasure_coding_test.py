@@ -194,6 +194,7 @@ def lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained():
 
         c.cairn("server", "drain", server_id(c, 7), "--wait", timeout=300)
         wait_until(lambda: not c.chunk_files(7), 60, "the drained disk to be empty")
+        c.cairn("scrub", "start", "--wait")  # The disks have yet to learn where the parts are now.
         for number in (1, 2):
             c.kill("chunk", number)
         wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the disks to be missed")

@@ -13,6 +13,7 @@ NOT_THROUGH_MOUNT = {
     "status", "events", "top", "df", "feed", "copies", "pool", "server", "disk", "meta",
     "repair", "scrub", "fsck", "log", "bench", "debug", "version", "manual", "completion",
     "quota set", "quota ls", "quota rm", "layout set", "lock ls", "lock break", "stats", "doctor",
+    "layout apply", "layout status", "layout pause", "layout resume",
     "copy", "mirror verify", "mirror promote"}
 
 FIXTURE = """

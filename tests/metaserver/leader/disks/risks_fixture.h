@@ -7,8 +7,8 @@
 
 #include "metaserver/reports/health/health.h"
 #include "metaserver/reports/search/file_search.h"
-#include "rpc/locate.h"
 #include "namespace/rows/schema.h"
+#include "rpc/locate.h"
 #include "tests/metaserver/leader/disks/cluster_fixture.h"
 
 namespace cairn {

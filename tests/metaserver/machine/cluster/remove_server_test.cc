@@ -151,6 +151,7 @@ TEST_P(RuleE7GiveUp, PartsAreLostOnlyWhenTooFewOfTheirSetAreLeft) {
   EXPECT_EQ(CodedGeneration(), 1U);
 
   EXPECT_EQ(GiveUp(2, 2).lost_groups(), 1U);
+  EXPECT_TRUE(Stored(1).lost());
   EXPECT_TRUE(Stored(2).lost());
   EXPECT_FALSE(Stored(4).lost());
   EXPECT_EQ(CodedGeneration(), 2U);

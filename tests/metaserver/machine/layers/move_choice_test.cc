@@ -35,7 +35,7 @@ class MoveChoiceTest : public MovesTest {
 TEST_F(MoveChoiceTest, AppendsLeaveFewLayers) {
   WriteAndCode(0, kChunk);
   for (int round = 0; round < kChoiceRounds; ++round) {
-    WriteAndCode(File().attributes().size(), 2 * kBlockSize);
+    WriteAndCode(File().attributes().size(), uint64_t{2} * kBlockSize);
     ASSERT_NO_FATAL_FAILURE(ExpectFewLayersAndLittleSpace()) << "round " << round;
   }
 }
