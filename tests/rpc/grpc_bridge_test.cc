@@ -363,14 +363,14 @@ TEST_F(GrpcBridgeTest, ReflectionGivesFilesWithTheirImports) {
     ASSERT_TRUE(file.ParseFromString(bytes));
     names.push_back(file.name());
   }
-  EXPECT_THAT(names, testing::UnorderedElementsAre(
-                         "cairn/v1/admin.proto", "cairn/v1/backup.proto", "cairn/v1/common.proto",
-                         "cairn/v1/exports.proto", "cairn/v1/upgrade.proto",
-                         "cairn/v1/methods.proto", "cairn/v1/records.proto",
-                         "cairn/v1/queues.proto", "cairn/v1/quotas.proto",
-                         "cairn/v1/transaction.proto", "cairn/v1/mirrors.proto",
-                         "cairn/v1/snapshots.proto", "cairn/v1/snapshot_records.proto",
-                         "cairn/v1/monitoring.proto", "google/protobuf/descriptor.proto"));
+  EXPECT_THAT(
+      names, testing::UnorderedElementsAre(
+                 "cairn/v1/admin.proto", "cairn/v1/backup.proto", "cairn/v1/common.proto",
+                 "cairn/v1/exports.proto", "cairn/v1/upgrade.proto", "cairn/v1/methods.proto",
+                 "cairn/v1/records.proto", "cairn/v1/queues.proto", "cairn/v1/quotas.proto",
+                 "cairn/v1/transaction.proto", "cairn/v1/mirrors.proto", "cairn/v1/snapshots.proto",
+                 "cairn/v1/snapshot_records.proto", "cairn/v1/monitoring.proto",
+                 "cairn/v1/layouts.proto", "google/protobuf/descriptor.proto"));
   request.set_file_by_filename("no/such.proto");
   EXPECT_EQ(Reflect(request, {}).error_response().error_code(), grpc::StatusCode::NOT_FOUND);
 }

@@ -106,6 +106,7 @@ std::vector<std::string> KeysOfNoInode() {
           schema::LayerKey(kRowOwner),
           LayerUserKey(kRowOwner, {LayerUser::Kind::kFile, kRowOwner}),
           schema::LayerMarkKey(kRowOwner),
+          schema::MoveTimerKey(1, true, kRowOwner),
           schema::SnapshotKey(kRowOwner, 1),
           schema::SnapshotSlotKey(1),
           schema::UnsettledSnapshotKey(kRowOwner, 1),

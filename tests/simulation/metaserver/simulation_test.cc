@@ -53,7 +53,7 @@ TEST(MixedSimulation, AllFeaturesTogetherSurviveAllFaults) {
                               "clone jobs", "snapshot restores", "rollbacks", "cancellations"});
   ExpectEachHappened(counts, {"reaped files", "removed chunks", "trimmed chunks", "merged chunks",
                               "pruned chunks", "layer REMOVE", "layer END_FOLD", "layer EMPTY",
-                              "layer SPLICE", "layer FREEZE", "layer THAW"});
+                              "layer SPLICE", "layer FREEZE", "layer THAW", "moved chunks"});
   ExpectEachHappened(counts,
                      {"locks", "swaps", "leases", "expiries", "results", "dead letters", "rounds"});
   // Every registered task has a count. No run gives up a placement group.

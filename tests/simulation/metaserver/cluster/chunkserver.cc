@@ -51,6 +51,7 @@ void ModelChunkserver::SendHeartbeat() {
   lease_ends_ = sent + timing::kChunkLease;
   is_prompted_ = reply->era() > disks.era || reply->sync_era() > heartbeat_.synced_era();
   disks.era = std::max(disks.era, reply->era());
+  disks.move_era = std::max(disks.move_era, reply->move_era());
   heartbeat_.set_passed_era(disks.era);
   heartbeat_.set_synced_era(std::max(heartbeat_.synced_era(), reply->sync_era()));
   for (const v1::Fence& fence : reply->fences()) fenced_.insert(fence.session());
@@ -115,6 +116,12 @@ Result<v1::FoldChunksResponse> ModelChunkserver::Merge(const v1::FoldChunksReque
   if (changes && request.era() < disks.era) return Fail(ErrorCode::kTokenRefused, "an old era");
   if (changes) world_.Trace([&] { return "disk merges " + request.ShortDebugString(); });
   v1::FoldChunksResponse response;
+  if (request.has_move()) {
+    const std::optional<size_t> blocks = disks.Move(request.move());
+    if (blocks) response.set_moved_blocks(static_cast<uint32_t>(*blocks));
+    world_.Expect(disks.violation.empty(), disks.violation);
+    world_.Count("moved chunks");
+  }
   for (const v1::FoldChunksRequest::Fold& merge : request.folds()) {
     v1::FoldChunksResponse::Count& count = *response.add_counts();
     if (request.prune())
