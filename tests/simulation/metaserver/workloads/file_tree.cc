@@ -25,6 +25,7 @@ Blocks ReadBlocks(World& world, const v1::InodeRecord& file) {
   v1::TokenClaims token;
   token.set_inode(file.attributes().inode());
   token.set_generation(file.file().generation());
+  token.set_issued_era(LoadState(*world.View())->books().era());
   const Status described =
       DescribeLayers(*world.View(), InodeId(token.inode()), file.file(), token);
   world.Expect(described.ok(), described.message());
