@@ -3,6 +3,7 @@
 import contextlib
 import hashlib
 import pathlib
+import re
 import struct
 from typing import Any
 
@@ -10,7 +11,7 @@ from machines import Disk
 from store_rows import stored_keys
 
 CHUNK_BYTES = 16 << 20
-FIRST_MOVED_LAYER = 1 << 44
+MOVED_CHUNK = re.compile(r"(?!00000)[0-9a-f]{16}-")  # The upper 20 bits count the moves.
 
 
 def chunk_files(disk: Disk) -> list[pathlib.Path]:
@@ -47,7 +48,7 @@ def differing_replicas(disks: dict[str, Disk], copies: dict[str, int]) -> list[s
     if not replicas:
         return ["there are no chunk files"]
     for chunk, digests in list(replicas.items()):
-        if not digests and copies[chunk] == 1 and int(chunk[:16], 16) >= FIRST_MOVED_LAYER:
+        if not digests and copies[chunk] == 1 and MOVED_CHUNK.match(chunk):
             del replicas[chunk]  # An empty part needs no file. The scrub finds a lost one.
     return [f"the {copies.get(chunk, 0)} replicas of {chunk} are {digests}"
             for chunk, digests in replicas.items()
