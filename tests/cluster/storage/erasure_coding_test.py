@@ -247,6 +247,7 @@ def files_in_use_move_between_copies_and_parts():
         assert database.execute("select count(*) from t").fetchone() == (rows,)
         database.close()
         print(f"{rows} rounds; the longest write and fsync took {longest:.2f} s")
+        assert longest < 2
         assert where(c, directory / "still")["copies"] == 3
         c.cairn("fsck")
 
