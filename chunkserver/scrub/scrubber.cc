@@ -191,6 +191,15 @@ Status Scrubber::CheckPiece(const ScrubStep& step) {
     absl::MutexLock lock(&mu_);
     progress_.set_found_blocks(progress_.found_blocks() + check.bad_blocks.size());
   }
+  const GroupRowPtr row = parts_.table.Current(step.group).row;
+  row != nullptr && row->holds_parts ? RepairPart(step, check) : RepairReplica(step, check);
+  CompareMembers(step.group, [&](ReplicaComparer& group) {
+    return group.ComparePiece(step.chunk, {step.first_block, step.first_block + step.count}, check);
+  });
+  return OkStatus();
+}
+
+void Scrubber::RepairReplica(const ScrubStep& step, const BlockCheck& check) {
   uint32_t good = step.first_block;
   for (const uint32_t block : check.bad_blocks) {
     NoteGood(step.chunk, good, block);
@@ -198,10 +207,16 @@ Status Scrubber::CheckPiece(const ScrubStep& step) {
     good = block + 1;
   }
   NoteGood(step.chunk, good, step.first_block + step.count);
-  CompareMembers(step.group, [&](ReplicaComparer& group) {
-    return group.ComparePiece(step.chunk, {step.first_block, step.first_block + step.count}, check);
-  });
-  return OkStatus();
+}
+
+// A part is repaired or lost as a whole, so its good blocks prove nothing until all have been read.
+void Scrubber::RepairPart(const ScrubStep& step, const BlockCheck& check) {
+  if (step.first_block == 0) is_part_bad_ = false;
+  for (auto block = check.bad_blocks.begin(); block != check.bad_blocks.end() && !is_part_bad_;
+       ++block) {
+    is_part_bad_ = !Mend({step.group, step.chunk, *block});
+  }
+  if (!is_part_bad_ && !walk_.is_inside_chunk()) parts_.disk.damage().Remove(step.chunk);
 }
 
 // Somebody may have written over what was lost.
@@ -209,9 +224,9 @@ void Scrubber::NoteGood(ChunkId chunk, uint32_t first, uint32_t end) {
   if (first < end) parts_.disk.damage().RemoveBlocks(chunk, first, end);
 }
 
-void Scrubber::Mend(const BadBlock& bad) {
+bool Scrubber::Mend(const BadBlock& bad) {
   const Assignment assignment = parts_.table.Current(bad.group);
-  if (assignment.role != OwnRole::kPrimary && assignment.role != OwnRole::kReplica) return;
+  if (assignment.role != OwnRole::kPrimary && assignment.role != OwnRole::kReplica) return false;
   const Status mended = repair_.RepairRange(bad.group, assignment.row->epoch, bad.chunk,
                                             {bad.block, bad.block + 1});
   if (mended.ok()) {
@@ -221,6 +236,7 @@ void Scrubber::Mend(const BadBlock& bad) {
     if (again_.empty()) mend_again_at_ = clock_.Now() + kAgain;
     again_.push_back(bad);
   }
+  return mended.ok();
 }
 
 void Scrubber::MendAgain() {

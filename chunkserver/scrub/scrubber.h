@@ -49,8 +49,10 @@ class Scrubber {
   Status Take(const ScrubStep& step);
   void RestoreMissingParts(PgId id);
   Status CheckPiece(const ScrubStep& step);
+  void RepairReplica(const ScrubStep& step, const BlockCheck& check);
+  void RepairPart(const ScrubStep& step, const BlockCheck& check);
   void NoteGood(ChunkId chunk, uint32_t first, uint32_t end);
-  void Mend(const BadBlock& bad);
+  bool Mend(const BadBlock& bad);  // Returns whether the block is good now.
   void MendAgain();
   // Runs `compare` if this disk is the group's primary, or was when the pass began.
   void CompareMembers(PgId group, absl::FunctionRef<Result<uint64_t>(ReplicaComparer&)> compare);
@@ -64,6 +66,7 @@ class Scrubber {
   ScrubWalk walk_;
   ScrubMark mark_;
   bool loaded_ = false;
+  bool is_part_bad_ = false;    // The coded part that is being read could not be repaired.
   std::deque<BadBlock> again_;  // could not be mended yet, a member does not answer
   std::set<PgId> to_compare_;  // This disk was their primary when the pass began, or just before.
   std::vector<PgId> led_before_order_;
