@@ -45,6 +45,7 @@ Result<v1::Layout> FollowPlacement(const ReadView& view, const v1::InodeRecord& 
     id = InodeId(layer.below());
     if (layer.state() == v1::LayerRecord::EMPTY) continue;
     if (IsSamePlace(layer.layout(), file.layout())) break;
+    if (IsSpentLayer(layer)) continue;  // New tokens omit it, and so may name no place.
     return LayoutIn(WritePlaceOf(file), file.layout());
   }
   return file.layout();
