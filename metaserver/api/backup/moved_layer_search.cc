@@ -32,12 +32,14 @@ const v1::Pool* FindPlaceOfGroup(const std::map<PoolId, v1::Pool>& pools, uint32
 }
 
 // Returns the newest layer of this origin, up to `id`, in which the rows look for chunks, or 0.
+// A source is left to the new layer of its move, if that has the same origin.
 Result<InodeId> FindNewestKnown(const ReadView& view, InodeId id) {
   for (uint32_t count = CountMoves(id) + 1; count-- > 0;) {
     const InodeId older = LayerAfterMoves(id, count);
     ASSIGN_OR_RETURN(const auto layer, FindLayer(view, older));
-    if (layer)
-      return IsSpentLayer(*layer) ? InodeId() : InodeId(layer->moves_to() != 0 ? 0 : older.value);
+    if (!layer) continue;
+    const bool has_successor = OriginOf(InodeId(layer->moves_to())) == OriginOf(id);
+    return IsSpentLayer(*layer) || has_successor ? InodeId() : older;
   }
   ASSIGN_OR_RETURN(const auto file, FindInodeRow(view, OriginOf(id)));
   const bool is_top =
@@ -130,8 +132,8 @@ Result<v1::RestoreCommand::MovedLayers> MovedLayerSearch::PlanFamily(
     auto& layer = *moved.add_layers();
     if (const auto found = found_.find(id); found != found_.end()) layer = found->second.layer;
     layer.set_id(id.value);
-    ASSIGN_OR_RETURN(const auto row,
-                     id < newest_known ? FindLayer(view, id) : std::optional<v1::LayerRecord>());
+    ASSIGN_OR_RETURN(auto row, FindLayer(view, id));
+    if (row && id >= newest_known && row->moves_to() == 0) row.reset();
     if (row) *layer.mutable_runs() = RunsFrom(layer.runs(), row->folded_chunks());
     if (row && row->has_end_chunk()) CutRuns(*layer.mutable_runs(), row->end_chunk());
     *layer.mutable_runs() = RunsWithout(layer.runs(), taken);
