@@ -24,7 +24,7 @@
 {"DISK_OUTDATED", "error", "", "Wait if other replicas exist. Otherwise restore the newer directory. Manual: operations/chunkservers.md#damaged-outdated-and-cloned-disks", "A required disk is offline because its image is outdated", false},
 {"DISK_PAUSED", "warning", "", "Free that resource; the disk resumes automatically. Keep its contents.", "A disk is offline for lack of space, inodes, file descriptors or memory", false},
 {"DRAIN_STUCK", "warning", "", "Add a chunkserver, or run 'cairn server undrain K'.", "Too few servers have space to finish a drain", false},
-{"LAYOUT_STUCK", "warning", "", "Add disks or free space, or run 'cairn pool set --pool P --class any'. For moves, 'cairn layout status' gives the reason.", "A pool's disk class lacks disks or space, or moves of files have been blocked for 30 s", false},
+{"LAYOUT_STUCK", "warning", "", "Add disks, hosts or free space, or run 'cairn pool set --pool P --class any'. For moves, 'cairn layout status' gives the reason.", "A pool's disk class lacks disks or space, its code lacks hosts, or moves of files have been blocked for 30 s", false},
 {"HOST_CLASH", "error", "", "Rename one, or set 'host' in 'chunkserver.toml', and restart its chunkserver.", "Two chunkserver machines share a host name, so one is unreachable", false},
 {"META_BEHIND", "warning", "", "Stop no other metaserver. If a corrupt log keeps it behind, run 'cairn meta transfer-leader'.", "A metaserver is catching up and cannot vote", false},
 {"META_CLONED", "warning", "", "Stop it. The original logs its address.", "A metaserver clone is running and is ignored", false},

@@ -115,7 +115,7 @@ groups:
         labels: {code: LAYOUT_STUCK, severity: warning}
         annotations:
           summary: "Data cannot move to the disk class or pool where it belongs."
-          description: "Add disks or free space, or run 'cairn pool set --pool P --class any'. For moves, 'cairn layout status' gives the reason."
+          description: "Add disks, hosts or free space, or run 'cairn pool set --pool P --class any'. For moves, 'cairn layout status' gives the reason."
       - alert: CairnLost
         expr: max by (job) (cairn_health_items{code="LOST"}) > 0
         for: 30s

@@ -40,8 +40,8 @@ std::string NeededGroups::Text(ServerId server) const {
       sized_groups == groups ? BytesText(bytes) + " at the last report" : "size unknown";
   return fmt::format(
       "server {0} may hold the last copies of {1} placement groups ({2}): bring it back online. "
-      "'cairn disk remove {0} --dry-run' lists their files. If it is permanently lost, use "
-      "--give-up {1} to accept the data loss",
+      "'cairn disk remove {0} --dry-run' lists their files, and 'cairn pool rm' removes an unused "
+      "pool's groups. If it is permanently lost, use --give-up {1} to accept the data loss",
       server, groups, size);
 }
 

@@ -298,6 +298,7 @@ std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const Server
   DiagnoseAiling(map, servers, items);
   DiagnoseSetup(map, servers, shape, items);
   DiagnoseAway(map, servers, shape, disks, items);
+  if (!map.restoring) DiagnoseCodedPools(shape, items);
   for (const auto& [server, record] : map.servers) {
     DiagnoseDisk(disks.NameOf(server), HealthOf(servers, server).counters, items);
   }

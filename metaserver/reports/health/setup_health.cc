@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <string>
 
 #include "common/clock_skew.h"
@@ -11,6 +12,7 @@
 #include "metaserver/placement/chunkserver_of.h"
 #include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/explain_wait.h"
+#include "metaserver/placement/fault_tolerance.h"
 #include "metaserver/placement/pool_progress.h"
 #include "metaserver/runtime/chunkserver_disks.h"
 
@@ -130,6 +132,37 @@ void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const C
   DiagnoseChunkserverClocks(live, servers, items);
   if (!map.restoring) DiagnoseDrains(map, shape, items);
   if (!map.restoring) DiagnoseClasses(map, shape, items);
+}
+
+void DiagnoseCodedPools(const ClusterShape& shape, std::vector<v1::HealthItem>& items) {
+  const auto is_coded = [](const auto& entry) {
+    return entry.second.has_code() && entry.second.group_count() > 0 && !entry.second.is_removed();
+  };
+  if (std::ranges::none_of(*shape.pools, is_coded)) return;
+  const auto is_down = [](const v1::HealthItem& item) {
+    return item.code() == HealthCodeName(HealthCode::kChunkserverDown) ||
+           item.code() == HealthCodeName(HealthCode::kDiskDown);
+  };
+  const auto is_alive = [](const auto& entry) {
+    return entry.second.view.answers() && !entry.second.in_maintenance && !entry.second.draining;
+  };
+  const auto tolerances = MeasureTolerances(shape);
+  for (const auto& entry : *shape.pools | std::views::filter(is_coded)) {
+    const auto& [id, pool] = entry;
+    const std::optional<v1::FaultTolerance>& left = tolerances.at(id);
+    if (!left) continue;
+    const std::string text =
+        fmt::format("pool {} ({}) survives the further loss of {} host{} or {} disk{}", id,
+                    CodeName(pool.code()), left->hosts(), left->hosts() == 1 ? "" : "s",
+                    left->disks(), left->disks() == 1 ? "" : "s");
+    if (const auto down = std::ranges::find_if(items, is_down); down != items.end()) {
+      down->mutable_text()->append("; " + text);
+    } else if (const Status fits = CheckDisksForCode(shape, pool);
+               !fits.ok() && std::ranges::all_of(shape.targets, is_alive)) {
+      items.push_back(MakeHealthItem(HealthCode::kLayoutStuck, fmt::format("pool {}", id),
+                                     fmt::format("{}; {}", fits.message(), text)));
+    }
+  }
 }
 
 }  // namespace cairn
