@@ -49,26 +49,32 @@ Result<AppliedPath> StartApplying(const LayoutApplyOptions& options,
   return AppliedPath{options.path, file.inode, std::move(client), std::move(answer)};
 }
 
-Status AwaitAppliedPaths(std::vector<AppliedPath>& paths, const LayoutApplyOptions& options,
-                         const Interruption& interruption, const Console& console) {
+// Returns whether all data has moved.
+Result<bool> AwaitAppliedPaths(std::vector<AppliedPath>& paths, const LayoutApplyOptions& options,
+                               const Interruption& interruption, const Console& console) {
   const Deadline deadline = options.timeout_s
                                 ? Deadline::After(std::chrono::seconds(*options.timeout_s))
                                 : Deadline::After(std::chrono::years(10));
+  bool is_complete = true;
   for (AppliedPath& each : paths) {
     console.out.flush();
     LayoutWalker walker(each.client, each.inode, options.recursive, interruption, console,
                         options.cluster.json);
-    if (const Status moved = walker.AwaitMoves(deadline); !moved.ok()) {
-      return Status::Error(moved.code(), "{}: {}", each.path, moved.message());
-    }
+    const Result<v1::ApplyLayoutResponse> walk = walker.AwaitMoves(deadline);
+    if (!walk) return Fail(walk.error().code(), "{}: {}", each.path, walk.error().message());
+    is_complete &= walk->shared_files() == 0;
     if (options.cluster.json) {
       each.answer["is_settled"] = true;
+      each.answer["shared_files"] = std::to_string(walk->shared_files());
       PrintJson(each.answer, console);
+    } else if (walk->shared_files() > 0) {
+      console.out << WithoutControls(each.path) << ": the moves have ended, but shared data of "
+                  << CountText(walk->shared_files(), "file") << " stays in its pool\n";
     } else {
       console.out << WithoutControls(each.path) << ": all moves are complete\n";
     }
   }
-  return OkStatus();
+  return is_complete;
 }
 
 // The moves of all paths are ordered before any is awaited.
@@ -87,8 +93,9 @@ Result<ExitCode> RunLayoutApply(LayoutApplyOptions options, const Console& conso
   };
   ASSIGN_OR_RETURN(const ExitCode code, RunOnEachPath(options.path, options.more_paths,
                                                       options.cluster.json, console, start));
-  RETURN_IF_ERROR(AwaitAppliedPaths(awaited, options, interruption, console));
-  return code;
+  ASSIGN_OR_RETURN(const bool is_complete,
+                   AwaitAppliedPaths(awaited, options, interruption, console));
+  return is_complete || code != ExitCode::kOk ? code : ExitCode::kPartial;
 }
 
 }  // namespace

@@ -154,7 +154,8 @@ void PrintLayoutPlan(const std::string& path, const LayoutPlan& plan, const Cons
   note(walk.uncodable_files(),
        "chunks too small or too many for the code; left in the pool for writes");
   note(walk.other_chunk_sizes(), "chunk size differs from the directory's, and does not change");
-  note(walk.shared_files(), "some data stays, because it is shared with a clone in a safer pool");
+  note(walk.shared_files(),
+       "some data stays, because a clone, a snapshot or the trash needs it in its pool");
 }
 
 Json LayoutPlanJson(const std::string& path, const LayoutPlan& plan) {

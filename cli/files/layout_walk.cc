@@ -1,5 +1,6 @@
 #include "cli/files/layout_walk.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -131,36 +132,35 @@ void LayoutWalker::ReportObstacles(const v1::LayoutStatus& status) {
   obstacles_ = std::move(now);
 }
 
-Status LayoutWalker::AwaitMoves(Deadline deadline) {
+Result<v1::ApplyLayoutResponse> LayoutWalker::AwaitMoves(Deadline deadline) {
   MoveStallDetector stall;
   uint64_t total_bytes = 0;
   Duration pause(0);
-  const auto finish = [this](Status status) {
-    report_.Clear();
-    return status;
-  };
+  std::string left;
+  const absl::Cleanup clear = [this] { report_.Clear(); };
   do {
     const BootTime start = clock_.Now();
     const Result<LayoutPlan> plan = WalkAndFetchStatus(Purpose::kAwait, deadline);
     pause = std::max<Duration>(kShortestWalkPause, kPausePerWalkTime * (clock_.Now() - start));
-    if (plan && plan->walk.unsettled_files() == 0) return finish(OkStatus());
+    if (plan && plan->walk.unsettled_files() == 0) return plan->walk;
     if (!plan && plan.error().code() == ErrorCode::kCancelled) break;
+    if (plan) left = UnsettledText(plan->walk);
     if (deadline.Passed()) {
-      return finish(Status::Error(ErrorCode::kDeadlineExceeded, "timed out: {}; the move continues",
-                                  plan ? UnsettledText(plan->walk) : plan.error().message()));
+      return Fail(ErrorCode::kDeadlineExceeded, "timed out: {}; the move continues",
+                  left.empty() ? plan.error().message() : left);
     }
-    if (!plan && !IsTransient(plan.error().code())) return finish(plan.error());
+    if (!plan && !IsTransient(plan.error().code())) return Fail(plan.error());
     if (!plan) {
       pause = kShortestWalkPause;
       continue;
     }
     ReportObstacles(plan->status);
-    if (const Status moving = stall.Check(*plan, clock_.Now()); !moving.ok()) return finish(moving);
+    RETURN_IF_ERROR(stall.Check(*plan, clock_.Now()));
     const uint64_t bytes_left = SumTransferBytes(plan->walk);
     total_bytes = std::max(total_bytes, bytes_left);
     report_.Show({"moving", "bytes", total_bytes - bytes_left, total_bytes});
   } while (!interruption_.Rest(std::min(pause, deadline.Left())));
-  return finish({ErrorCode::kCancelled, "interrupted; the move continues"});
+  return Fail(ErrorCode::kCancelled, "interrupted; the move continues");
 }
 
 }  // namespace cairn

@@ -42,8 +42,8 @@ class LayoutWalker {
   // Changes nothing.
   Result<LayoutPlan> FetchPlan();
   Status OrderMoves();
-  // Returns when no file has data to move or former copies to remove.
-  Status AwaitMoves(Deadline deadline);
+  // Returns the last walk, when no file has data to move or former copies to remove.
+  Result<v1::ApplyLayoutResponse> AwaitMoves(Deadline deadline);
 
  private:
   enum class Purpose { kPlan, kOrder, kAwait };

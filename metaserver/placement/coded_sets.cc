@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "metaserver/placement/layout_pools.h"
+#include "metaserver/placement/seeded_bug.h"
 
 namespace cairn {
 namespace {
@@ -127,7 +128,7 @@ v1::ErasureCode ChooseCode(const ClusterShape& shape, std::string_view disk_clas
 
 // A member that is away counts, because it may return.
 bool PartSpread::MayHold(const v1::PlacementGroup& group, const PlacementTarget& disk) const {
-  if (!group.holds_parts()) return true;
+  if (!group.holds_parts() || PlacementBugIs(PlacementBug::kCrowdsHost)) return true;
   const auto pool = shape_.pools->find(PoolId(group.pool()));
   if (pool == shape_.pools->end()) return false;
   const CodeGeometry code = GeometryOf(pool->second.code());

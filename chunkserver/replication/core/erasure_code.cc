@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "chunkserver/replication/core/seeded_bug.h"
 #include "common/status.h"
 
 namespace cairn {
@@ -21,8 +22,10 @@ unsigned char* AsIsalBuffer(const std::byte* bytes) {
 ErasureCode::ErasureCode(CodeGeometry geometry)
     : geometry_(geometry), matrix_(size_t{geometry.parts()} * geometry.data_parts) {
   CAIRN_CHECK(geometry.IsValid());
-  gf_gen_cauchy1_matrix(matrix_.data(), static_cast<int>(geometry.parts()),
-                        static_cast<int>(geometry.data_parts));
+  const auto generate =
+      ReplicationBugIs(ReplicationBug::kOtherMatrix) ? gf_gen_rs_matrix : gf_gen_cauchy1_matrix;
+  generate(matrix_.data(), static_cast<int>(geometry.parts()),
+           static_cast<int>(geometry.data_parts));
 }
 
 void ErasureCode::Compute(std::span<const Source> sources, std::span<const Target> targets) const {

@@ -40,6 +40,8 @@ enum class ReplicationBug {
   kOldMoveWrites,          // E2: a move writes although its era has passed
   kMoveNotSynced,          // E3: a move is answered before it is on disk
   kDecodesUnchecked,       // E4: parts and decoded blocks are not compared with the writer's CRCs
+  kOtherMatrix,            // E5: parity is computed with another matrix than the format's
+  kRebuildNeedsSpare,      // E7: a rebuild waits for one part more than the code needs
   kOnePartProvesAbsence,   // E8: a coded chunk is absent if one part is
   kOldTokenSeesHole,       // E9: a token from before a move is told that a chunk is absent
 };

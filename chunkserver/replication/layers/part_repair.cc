@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
 #include "common/crc32c.h"
 #include "common/logging.h"
@@ -196,7 +197,8 @@ Result<PartRepair::PartSizes> PartRepair::ListFromKnownDisks(const GroupRow& row
       answered += has_more ? 0 : 1;
     }
   }
-  if (answered >= set.code.data_parts) return parts;
+  const uint32_t spare = ReplicationBugIs(ReplicationBug::kRebuildNeedsSpare) ? 1 : 0;
+  if (answered >= set.code.data_parts + spare) return parts;
   return Fail(ErrorCode::kUnavailable, "fewer than {} other groups of the set have answered: {}",
               set.code.data_parts, failure);
 }

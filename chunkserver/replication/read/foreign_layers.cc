@@ -74,11 +74,17 @@ ChunkPresencePtr PresenceOfCell(const ChunkPresence& part, const CodeGeometry& c
   return presence;
 }
 
+// A chunk whose blocks are not known may have any of them, so nothing below it shows.
+ChunkPresencePtr PresenceOfAllBlocks(uint32_t chunk_size) {
+  const auto presence = NewForeignPresence(true, chunk_size);
+  presence->rows.assign(chunk_size / kBlockSize / kBlocksPerRow, UINT64_MAX);
+  return presence;
+}
+
 // Stands for layers that were not described, and fails any read of them.
 LayerChunk UndescribedLayers(const v1::ChunkAddress& chunk) {
-  const auto presence = NewForeignPresence(true, chunk.chunk_size());
-  presence->rows.assign(chunk.chunk_size() / kBlockSize / kBlocksPerRow, UINT64_MAX);
-  return {IdOf(chunk), FileOf(chunk), true, presence, chunk.chunk_size(), ChunkGroups()};
+  const uint32_t size = chunk.chunk_size();
+  return {IdOf(chunk), FileOf(chunk), true, PresenceOfAllBlocks(size), size, ChunkGroups()};
 }
 
 v1::ReadLayerRequest RequestForLayer(v1::ReadLayerRequest::Action action, const LayerChunk& layer) {
@@ -222,8 +228,11 @@ Result<LayerView> ForeignLayers::Describe(std::span<const ForeignLayer> layers,
     const Result<ChunkPresencePtr> presence =
         foreign.groups.code().is_coded() ? DescribeCoded(layer, options)
                                          : DescribeReplicated(layer, serial, options.stays_local);
-    if (!presence) return Fail(AsForeignError(presence.error()));
-    layer.presence = *presence;
+    // A lost chunk fails only the reads that reach it, because newer layers may have overwritten
+    // it.
+    layer.is_lost = !presence && presence.error().code() == ErrorCode::kIoError;
+    if (!presence && !layer.is_lost) return Fail(AsForeignError(presence.error()));
+    layer.presence = presence ? *presence : PresenceOfAllBlocks(chunk.chunk_size());
   }
   return LayerView::Of(std::move(chunks), chunk.chunk_size());
 }
@@ -256,6 +265,7 @@ Result<ChunkRead> ForeignLayers::ReadCoded(const LayerChunk& layer, BlockRange r
 
 Result<ChunkRead> ForeignLayers::ReadLayer(const LayerChunk& layer, BlockRange range,
                                            const Options& options) {
+  if (layer.is_lost) return Fail(ErrorCode::kIoError, "chunk {} is lost", layer.id);
   if (layer.groups->code().is_coded()) return ReadCoded(layer, range, options);
   if (options.stays_local) return Fail(NeedsOtherDisk());
   v1::ReadLayerRequest request = RequestForLayer(v1::ReadLayerRequest::READ, layer);

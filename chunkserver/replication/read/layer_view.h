@@ -23,6 +23,7 @@ struct LayerChunk {
   uint32_t end = 0;
   // Set if it lies in other groups. Its `zero_rows` are then exact.
   std::optional<ChunkGroups> groups = std::nullopt;
+  bool is_lost = false;  // Those groups cannot say which blocks it has.
 };
 
 // What one request has fetched of its foreign layers.

@@ -56,6 +56,9 @@ class MovePath::Attempt {
     }
     path_.calls_.AwaitRows(targets_, {order_.epochs().data(), targets_.count()});
     MovedChunk moved(id_, chunk.chunk_size(), order_.generation(), targets_.code(), digest_key_);
+    // A restore may find the chunk unfinished, below the source that hides it. With all its data
+    // parts, it can be described without a manifest (rule E10).
+    if (order_.sources_size() > 1) RETURN_IF_ERROR(Send(moved.CreateDataParts()));
     RETURN_IF_ERROR(Copy(view, moved));
     RETURN_IF_ERROR(Send(moved.Finish()));
     RETURN_IF_ERROR(SyncAndCompare(moved));

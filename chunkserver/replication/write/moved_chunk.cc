@@ -168,6 +168,15 @@ Status MovedChunk::AddParity(std::vector<Piece>& parts) const {
   return OkStatus();
 }
 
+std::vector<MovedChunk::PartWrite> MovedChunk::CreateDataParts() {
+  std::vector<PartWrite> writes;
+  for (uint32_t part = 0; code_.is_coded() && part < code_.data_parts; ++part) {
+    is_created_[part] = true;
+    writes.push_back({part, {}});
+  }
+  return writes;
+}
+
 Result<std::vector<MovedChunk::PartWrite>> MovedChunk::AddBatch(const std::vector<Piece>& pieces) {
   std::vector<Piece> parts = code_.is_coded() ? SplitIntoParts(pieces) : pieces;
   if (!code_.is_coded()) {

@@ -32,6 +32,8 @@ class MovedChunk {
              std::string_view digest_key);
 
   uint32_t pieces_per_batch() const { return code_.is_coded() ? code_.data_parts : 1; }
+  // Returns an empty write for each data part of a code. It may come before the first batch.
+  std::vector<PartWrite> CreateDataParts();
   // Takes the next pieces, of which only the chunk's last batch may have fewer.
   // kInternal: the parity does not decode to the same bytes (rule E3).
   Result<std::vector<PartWrite>> AddBatch(const std::vector<Piece>& pieces);

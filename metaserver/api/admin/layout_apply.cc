@@ -26,10 +26,36 @@ namespace {
 constexpr int kMaxLayersApplied = 10'000;
 constexpr int kStepsPerApplyPage = 2000;
 
+v1::LayerCommand::Step& AddStep(v1::LayerCommand::Kind kind, InodeId id,
+                                v1::LayerCommand& command) {
+  v1::LayerCommand::Step& step = *command.add_steps();
+  step.set_kind(kind);
+  step.set_id(id.value);
+  return step;
+}
+
+// Returns the lowest damaged layer that only this file shows, and that lies below newer data which
+// its move does not include, or 0.
+Result<InodeId> FindHiddenDamage(const ReadView& view, const v1::FileMap& file,
+                                 const std::set<InodeId>& damaged) {
+  InodeId lowest;
+  bool is_covered = file.layers().top() != 0;
+  InodeId id(file.layers().base());
+  for (size_t depth = 0; id != InodeId() && depth < kMaxMoveSources; ++depth) {
+    ASSIGN_OR_RETURN(const v1::LayerRecord layer, LoadLayer(view, id));
+    if (layer.users() != 1) break;
+    if (is_covered && damaged.contains(id)) lowest = id;
+    is_covered |= layer.moves_to() == 0 && !IsSpentLayer(layer);
+    id = InodeId(layer.below());
+  }
+  return lowest;
+}
+
 class LayoutApplier final : public TreeVisitor {
  public:
-  LayoutApplier(const ReadView& view, const MapSnapshot& map, const v1::ApplyLayoutRequest& request)
-      : view_(view), map_(map), request_(request), cursor_(request.cursor()) {}
+  LayoutApplier(const ReadView& view, const MapSnapshot& map, const v1::ApplyLayoutRequest& request,
+                const std::set<InodeId>& damaged)
+      : view_(view), map_(map), request_(request), damaged_(damaged), cursor_(request.cursor()) {}
 
   Result<ApplyPage> Run(int max_entries) && {
     ASSIGN_OR_RETURN(top_, FindInode(view_, InodeId(request_.inode()), request_.path()));
@@ -92,15 +118,20 @@ class LayoutApplier final : public TreeVisitor {
     return status;
   }
 
-  // If its directory has gone, a saved file follows that of its snapshot.
+  // If its directory has gone, or has left the snapshot's tree, a saved file follows the top of
+  // that.
   Result<std::optional<v1::InodeRecord>> FindRowOf(const LayerUser& user) {
     if (user.kind != LayerUser::Kind::kSnapshot) return FindHoldingRow(view_, user);
     const std::string key = SavedRowKey(schema::InodeKey(user.id), user.serial);
     ASSIGN_OR_RETURN(auto saved, LoadRow<v1::SavedRow>(view_, key));
     if (!saved || saved->covers().empty()) return std::nullopt;
     v1::InodeRecord& file = *saved->mutable_inode();
-    if (FindPolicy(InodeId(file.parent())) == nullptr)
-      file.set_parent(saved->covers(0).directory());
+    const InodeId parent(file.parent());
+    for (const v1::Cover& cover : saved->covers()) {
+      const bool is_inside = FindPolicy(parent) != nullptr &&
+                             LiesInTree(view_, parent, InodeId(cover.directory())).value_or(false);
+      if (!is_inside) file.set_parent(cover.directory());
+    }
     return std::move(file);
   }
 
@@ -156,6 +187,11 @@ class LayoutApplier final : public TreeVisitor {
     const v1::FileMap& map = file.file();
     const v1::PoolPlace destination = DestinationOf(file);
     CountExceptions(file, destination);
+    ASSIGN_OR_RETURN(const bool must_stay, IsKeptByFormerTree(stored, destination));
+    if (must_stay) {
+      Count({.sources = {}, .is_shared = true});
+      return OkStatus();
+    }
     FileOutcome outcome;
     outcome.is_unsettled = stored.move_due_ms() == kMoveAtOnce;
     const bool top_moves = TopLayerOf(id, map) != InodeId() && !map.runs().empty() &&
@@ -165,10 +201,46 @@ class LayoutApplier final : public TreeVisitor {
     if (top_moves || !IsSamePlace(WritePlaceOf(stored.file()), WritePlaceOf(map)) ||
         before.later_pool() != map.placement().later_pool() ||
         before.after_seconds() != map.placement().after_seconds()) {
-      *AddStep(v1::LayerCommand::PLACE_FILE, id).mutable_placement() = map.placement();
+      *AddStep(v1::LayerCommand::PLACE_FILE, id, page_.steps).mutable_placement() = map.placement();
     }
     RETURN_IF_ERROR(ApplyToBases(file, outcome));
     Count(outcome);
+    return damaged_.empty() ? OkStatus() : MergeDamagedLayers(file);
+  }
+
+  // A snapshot has no row for an unchanged file, even if its directory has left the snapshot's
+  // tree.
+  Result<bool> IsKeptByFormerTree(v1::InodeRecord file, const v1::PoolPlace& destination) {
+    if (file.file().runs().empty()) return false;
+    const InodeId parent(file.parent());
+    const auto [known, is_new] = former_trees_.try_emplace(parent);
+    if (is_new) {
+      ASSIGN_OR_RETURN(known->second, FindFormerTrees(view_, parent));
+    }
+    const uint32_t pool = DestinationOf(file).pool();
+    for (const auto& [tree, newest_era] : known->second) {
+      if (newest_era < file.born() || pool == destination.pool() ||
+          IsSafer(destination.pool(), pool))
+        continue;
+      file.set_parent(tree.value);
+      if (DestinationOf(WithPlacement(file)).pool() != destination.pool()) return true;
+    }
+    return false;
+  }
+
+  // A frozen layer is not repaired in place. A merge drops the lost blocks that newer ones hide.
+  Status MergeDamagedLayers(const v1::InodeRecord& file) {
+    const InodeId id(file.attributes().inode());
+    const InodeId top = TopLayerOf(id, file.file());
+    const InodeId base(file.file().layers().base());
+    ASSIGN_OR_RETURN(const InodeId lowest, FindHiddenDamage(view_, file.file(), damaged_));
+    if (lowest == InodeId()) return OkStatus();
+    page_.repaired_files.push_back(id);
+    if (top != InodeId()) AddStep(v1::LayerCommand::FREEZE, id, page_.repairs);
+    v1::LayerCommand::Step& merge =
+        AddStep(v1::LayerCommand::PLACE_LAYER, top != InodeId() ? top : base, page_.repairs);
+    merge.set_cursor(lowest.value);
+    *merge.mutable_place() = DestinationOf(file);
     return OkStatus();
   }
 
@@ -215,18 +287,22 @@ class LayoutApplier final : public TreeVisitor {
     if (moves && !is_moving)
       AddTransfer(layer.layout(), destination, EstimateLayerBytes(view_, layer), outcome);
     if (layer.moves_to() != 0) return OkStatus();  // The new layer below takes the order.
-    v1::LayerCommand::Step& step = AddStep(v1::LayerCommand::PLACE_LAYER, id);
+    v1::LayerCommand::Step& step = AddStep(v1::LayerCommand::PLACE_LAYER, id, page_.steps);
     if (moves || is_moving) *step.mutable_place() = destination;
     return OkStatus();
+  }
+
+  bool IsSafer(uint32_t pool, uint32_t other) const {
+    const v1::Pool* first = map_.FindPool(PoolId(pool));
+    const v1::Pool* second = map_.FindPool(PoolId(other));
+    return first != nullptr && second != nullptr &&
+           EquivalentCopiesOf(*first) > EquivalentCopiesOf(*second);
   }
 
   // It moves if the directories of all its holders want the pool, or if it is safer there.
   Result<bool> MayMoveShared(InodeId id, const v1::LayerRecord& layer,
                              const v1::PoolPlace& destination) {
-    const v1::Pool* from = map_.FindPool(PoolId(layer.layout().pool()));
-    const v1::Pool* to = map_.FindPool(PoolId(destination.pool()));
-    if (from == nullptr || to == nullptr) return false;
-    if (EquivalentCopiesOf(*to) > EquivalentCopiesOf(*from)) return true;
+    if (IsSafer(destination.pool(), layer.layout().pool())) return true;
     const auto [known, is_new] = agreements_.try_emplace({id, destination.pool()}, true);
     if (!is_new) return known->second;
     ASSIGN_OR_RETURN(const std::vector<LayerUser> holders, FindLayerHolders(view_, id));
@@ -237,13 +313,6 @@ class LayoutApplier final : public TreeVisitor {
       if (!known->second) break;
     }
     return known->second;
-  }
-
-  v1::LayerCommand::Step& AddStep(v1::LayerCommand::Kind kind, InodeId id) {
-    v1::LayerCommand::Step& step = *page_.steps.add_steps();
-    step.set_kind(kind);
-    step.set_id(id.value);
-    return step;
   }
 
   void AddTransfer(const v1::Layout& from, const v1::PoolPlace& to, uint64_t size_bytes,
@@ -264,12 +333,14 @@ class LayoutApplier final : public TreeVisitor {
   const ReadView& view_;
   const MapSnapshot& map_;
   const v1::ApplyLayoutRequest& request_;
+  const std::set<InodeId>& damaged_;
   v1::ApplyCursor cursor_;
   InodeId top_;
   ApplyPage page_;
   std::map<std::pair<uint32_t, uint32_t>, v1::PoolTransfer> transfers_;
   std::map<InodeId, std::optional<v1::LayoutPolicy>> policies_;
   std::map<std::pair<InodeId, uint32_t>, bool> agreements_;
+  std::map<InodeId, std::map<InodeId, uint64_t>> former_trees_;
   std::set<InodeId> seen_layers_;
   std::set<InodeId> seen_files_;  // Those with several names.
 };
@@ -277,8 +348,9 @@ class LayoutApplier final : public TreeVisitor {
 }  // namespace
 
 Result<ApplyPage> PlanLayoutApply(const ReadView& view, const MapSnapshot& map,
-                                  const v1::ApplyLayoutRequest& request, int max_entries) {
-  return LayoutApplier(view, map, request).Run(max_entries);
+                                  const v1::ApplyLayoutRequest& request,
+                                  const std::set<InodeId>& damaged, int max_entries) {
+  return LayoutApplier(view, map, request, damaged).Run(max_entries);
 }
 
 }  // namespace cairn

@@ -8,9 +8,22 @@
 #include "metaserver/leader/moves/move_backlog.h"
 #include "metaserver/machine/rows/timers.h"
 #include "metaserver/reports/overview/layout_status.h"
+#include "metaserver/reports/search/server_health.h"
+#include "metaserver/runtime/countdown.h"
 #include "metaserver/runtime/outcome.h"
 
 namespace cairn {
+namespace {
+
+std::set<InodeId> ListDamagedLayers(const ServersHealth& servers) {
+  std::set<InodeId> layers;
+  for (const auto& [server, health] : servers) {
+    for (const v1::LostChunk& chunk : health.counters.damaged) layers.emplace(chunk.inode());
+  }
+  return layers;
+}
+
+}  // namespace
 
 Result<v1::ApplyLayoutResponse> MoveAdmin::Apply(const v1::ApplyLayoutRequest& request) const {
   if (!parts_.state.Serves()) return Fail(NotLeaderError());
@@ -25,14 +38,27 @@ Result<v1::ApplyLayoutResponse> MoveAdmin::Apply(const v1::ApplyLayoutRequest& r
   if (!state.books().has_names()) {
     return Fail(ErrorCode::kBusy, "the upgrade is still indexing the files; try again later");
   }
-  ASSIGN_OR_RETURN(ApplyPage page, PlanLayoutApply(*view, *map, request));
-  if (request.is_dry_run() || page.steps.steps().empty()) return page.response;
-  if (parts_.has_older_mounts()) return Fail(ErrorCode::kBusy, "{}", mover_.FindHold());
-  v1::Command command;
-  *command.mutable_layer() = std::move(page.steps);
-  const Status status = StatusOfOutcome(parts_.state.ProposeAndWait(std::move(command)));
-  if (status.code() != ErrorCode::kStaleHandle) RETURN_IF_ERROR(status);
+  const std::set<InodeId> damaged = ListDamagedLayers(LookAtServers(*map, parts_.registry));
+  ASSIGN_OR_RETURN(ApplyPage page, PlanLayoutApply(*view, *map, request, damaged));
+  if (!request.is_dry_run()) RETURN_IF_ERROR(OrderMoves(page));
   return page.response;
+}
+
+Status MoveAdmin::OrderMoves(ApplyPage& page) const {
+  if (page.steps.steps().empty() && page.repaired_files.empty()) return OkStatus();
+  if (parts_.has_older_mounts()) return {ErrorCode::kBusy, mover_.FindHold()};
+  v1::Command command;
+  if (!page.steps.steps().empty()) {
+    *command.mutable_layer() = std::move(page.steps);
+    const Status status = StatusOfOutcome(parts_.state.ProposeAndWait(command));
+    if (status.code() != ErrorCode::kStaleHandle) RETURN_IF_ERROR(status);
+  }
+  if (page.repaired_files.empty()) return OkStatus();
+  *command.mutable_layer() = std::move(page.repairs);
+  command.mutable_layer()->add_steps()->set_kind(v1::LayerCommand::RAISE_ERA);
+  command.mutable_layer()->set_with_sync(true);
+  return AwaitCallback<Status>(
+      [&](const auto& done) { recall_and_propose_(page.repaired_files, command, done); });
 }
 
 Result<v1::LayoutStatus> MoveAdmin::Describe() const {

@@ -82,7 +82,9 @@ class MetaserverCore : public CoreParts {
   MoveStarter move_starter{MakeMoveParts(),
                            std::bind_front(&ColdFiles::ProposeQuietly, &snapshots.cold_files()),
                            mover, resources.load_limit()};
-  MoveAdmin move_admin{MakeMoveParts(), mover, resources.load_limit()};
+  MoveAdmin move_admin{MakeMoveParts(),
+                       std::bind_front(&ColdFiles::ProposeQuietly, &snapshots.cold_files()), mover,
+                       resources.load_limit()};
   LayerCollector collector{{state,
                             {maps, registry, remover},
                             eras,

@@ -100,6 +100,22 @@ Result<std::vector<InodeId>> FindUnchangedInSnapshots(const ReadView& view, Inod
   return found;
 }
 
+Result<std::map<InodeId, uint64_t>> FindFormerTrees(const ReadView& view, InodeId directory) {
+  std::map<InodeId, uint64_t> trees;
+  std::set<InodeId> seen;
+  for (AncestorWalk at(view, directory, &seen); at; at.Up()) {
+    ASSIGN_OR_RETURN(const std::optional<v1::InodeRecord> row, at.FindInode());
+    if (!row) break;
+    for (const v1::Cover& cover : row->former_covers()) {
+      const InodeId tree(cover.directory());
+      ASSIGN_OR_RETURN(const std::optional<uint64_t> era, FindNewestSnapshot(view, cover));
+      ASSIGN_OR_RETURN(const bool is_inside, LiesInTree(view, directory, tree));
+      if (era && !is_inside) trees[tree] = std::max(trees[tree], *era);
+    }
+  }
+  return trees;
+}
+
 Result<std::optional<v1::InodeRecord>> FindHoldingRow(const ReadView& view, const LayerUser& user) {
   std::optional<v1::InodeRecord> row;
   if (user.kind == LayerUser::Kind::kFile) {

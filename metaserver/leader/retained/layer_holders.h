@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,10 @@ Result<std::vector<LayerUser>> FindLayerHolders(const ReadView& view, InodeId la
 // A snapshot has no row of its own for an unchanged file. Returns the live file's number in the
 // newest snapshot of each ancestor, if it is unchanged there. `view` must be a PastView.
 Result<std::vector<InodeId>> FindUnchangedInSnapshots(const ReadView& view, InodeId file);
+
+// Returns the trees that the directory has left, and whose snapshots still show it, each with the
+// era of the newest such snapshot.
+Result<std::map<InodeId, uint64_t>> FindFormerTrees(const ReadView& view, InodeId directory);
 
 // Returns the row through which a file, a snapshot or the trash uses a layer, if it exists.
 Result<std::optional<v1::InodeRecord>> FindHoldingRow(const ReadView& view, const LayerUser& user);

@@ -107,6 +107,20 @@ size_t CountWorthMerging(const std::vector<ChainLink>& chain, std::optional<uint
   return count;
 }
 
+// A move can only be taken over with all its sources.
+Result<bool> MayJoinForcedMerge(const ReadView& view, const ChainLink& link, bool is_highest) {
+  const v1::LayerRecord& layer = link.layer;
+  const bool is_moving = layer.state() == v1::LayerRecord::MOVING;
+  if (layer.state() != v1::LayerRecord::FROZEN && !is_moving) return false;
+  ASSIGN_OR_RETURN(const bool is_copied, IsBeingCopiedDown(view, link.id, layer));
+  if (is_copied || !is_highest) return !is_copied && layer.users() == 1;
+  if (is_moving || layer.users() == 0 || layer.moves_to() == 0) {
+    return !is_moving && layer.users() > 0;
+  }
+  ASSIGN_OR_RETURN(const v1::LayerRecord target, LoadLayer(view, InodeId(layer.moves_to())));
+  return !target.sources().empty() && target.sources(0) == link.id.value;
+}
+
 Result<MoveChoice> ChooseMerge(const ReadView& view, ChainLink link, SoleUser sole) {
   v1::PoolPlace place;
   place.set_pool(link.layer.layout().pool());
@@ -170,6 +184,24 @@ Result<MoveChoice> ChooseMove(const ReadView& view, InodeId id, const v1::LayerR
     return MoveChoice();
   }
   return ChooseMoveTo(view, {id, layer}, PlaceOf(upper));
+}
+
+Result<MoveChoice> ChooseForcedMerge(const ReadView& view, InodeId highest, InodeId lowest,
+                                     const v1::PoolPlace& place) {
+  MoveChoice choice{{}, place};
+  bool has_lowest = false;
+  for (InodeId id = highest; choice.sources.size() < kMaxMoveSources;) {
+    ASSIGN_OR_RETURN(const std::optional<v1::LayerRecord> layer, FindLayer(view, id));
+    if (!layer) break;
+    const ChainLink link{id, *layer};
+    ASSIGN_OR_RETURN(const bool may_join, MayJoinForcedMerge(view, link, id == highest));
+    if (!may_join || !FitsInto(link, place)) break;
+    choice.sources.push_back(id);
+    has_lowest |= id == lowest;
+    id = InodeId(layer->below());
+    if (has_lowest && layer->moves_to() == 0 && OriginOf(id) != OriginOf(link.id)) return choice;
+  }
+  return Fail(ErrorCode::kBusy, "layers {} to {} cannot be merged now", highest, lowest);
 }
 
 }  // namespace cairn

@@ -37,4 +37,9 @@ uint64_t ShownBytesWithin(const v1::LayerRecord& layer, std::optional<uint64_t> 
 Result<MoveChoice> ChooseMove(const ReadView& view, InodeId id, const v1::LayerRecord& layer,
                               const SoleUser& sole);
 
+// Returns the move that merges all layers from `highest` down to `lowest`, and takes over the moves
+// that they have begun. kBusy: one below the highest is shared, or one is being folded or removed.
+Result<MoveChoice> ChooseForcedMerge(const ReadView& view, InodeId highest, InodeId lowest,
+                                     const v1::PoolPlace& place);
+
 }  // namespace cairn

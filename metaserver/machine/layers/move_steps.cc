@@ -82,7 +82,19 @@ void AddSource(InodeId id, v1::LayerRecord& source, v1::LayerRecord& layer,
   ClearWish(id, source, txn);
 }
 
-// The unfinished layer keeps the chunks before its cursor, and becomes a further source.
+// An unfinished layer keeps the chunks before its cursor, and becomes a source like the others.
+Status TakeOverMoves(const MoveChoice& move, MetadataTransaction& txn) {
+  for (const InodeId id : move.sources) {
+    ASSIGN_OR_RETURN(v1::LayerRecord layer, LoadLayer(txn, id));
+    if (layer.state() != v1::LayerRecord::MOVING) continue;
+    layer.set_state(v1::LayerRecord::FROZEN);
+    layer.clear_sources();
+    AwaitTokens(layer, txn);
+    StoreLayer(id, layer, txn);
+  }
+  return BeginMove(move, txn);
+}
+
 Status RedirectMove(InodeId id, v1::LayerRecord& layer, const v1::PoolPlace& place,
                     MetadataTransaction& txn) {
   ASSIGN_OR_RETURN(const v1::Pool pool, LoadDestinationPool(txn, place.pool()));
@@ -99,11 +111,7 @@ Status RedirectMove(InodeId id, v1::LayerRecord& layer, const v1::PoolPlace& pla
   }
   MoveChoice move{{layer.sources().begin(), layer.sources().end()}, place};
   move.sources.push_back(id);
-  layer.set_state(v1::LayerRecord::FROZEN);
-  layer.clear_sources();
-  AwaitTokens(layer, txn);
-  StoreLayer(id, layer, txn);
-  return BeginMove(move, txn);
+  return TakeOverMoves(move, txn);
 }
 
 Status MakeWishDue(InodeId id, MetadataTransaction& txn) {
@@ -170,6 +178,13 @@ Status PlaceLayer(InodeId id, const v1::PoolPlace& place, MetadataTransaction& t
     return OkStatus();
   }
   return Status::Error(ErrorCode::kStaleHandle, "layer {} no longer exists", id);
+}
+
+Status MergeLayers(InodeId highest, InodeId lowest, const v1::PoolPlace& place,
+                   MetadataTransaction& txn) {
+  RETURN_IF_ERROR(LoadDestinationPool(txn, place.pool()));
+  ASSIGN_OR_RETURN(const MoveChoice move, ChooseForcedMerge(txn, highest, lowest, place));
+  return TakeOverMoves(move, txn);
 }
 
 Status FireFileTimer(const v1::Command& command, const v1::LayerCommand::Step& step,

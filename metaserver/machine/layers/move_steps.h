@@ -2,7 +2,9 @@
 //
 //   kind           what it does
 //   PLACE_FILE     gives a file the placement of its directory; its top is due if that has to move
-//   PLACE_LAYER    gives a frozen layer a wish that is due, or redirects its move
+//   PLACE_LAYER    gives a frozen layer a wish that is due, or redirects its move; with a cursor,
+//   it
+//                  begins to merge the layers from this one down to that one
 //   FILE_DUE       freezes the file's top, with a wish that is due; its writers have been recalled
 //   POSTPONE_FILE  restarts the timer of a file that has changed since it was set
 //   LAYER_DUE      makes a layer's wish due
@@ -22,6 +24,8 @@ namespace cairn {
 Status PlaceFile(InodeId id, const v1::FilePlacement& placement, MetadataTransaction& txn);
 // A place without a pool withdraws the layer's wish.
 Status PlaceLayer(InodeId id, const v1::PoolPlace& place, MetadataTransaction& txn);
+Status MergeLayers(InodeId highest, InodeId lowest, const v1::PoolPlace& place,
+                   MetadataTransaction& txn);
 Status FireFileTimer(const v1::Command& command, const v1::LayerCommand::Step& step,
                      MetadataTransaction& txn);
 Status FireLayerTimer(const v1::LayerCommand::Step& step, MetadataTransaction& txn);

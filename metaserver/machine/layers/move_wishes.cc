@@ -11,12 +11,13 @@
 namespace cairn {
 namespace {
 
-// Returns 0 if the top layer can stay.
+// Returns 0 if the top layer can stay. Even an empty one leaves a former pool, because the file's
+// first chunk would be written there.
 uint64_t DueTimeOfTop(const v1::InodeRecord& file) {
   const v1::FileMap& map = file.file();
-  if (!map.has_placement() || map.runs().empty() || file.attributes().links() == 0) return 0;
+  if (!map.has_placement() || !map.has_layout() || file.attributes().links() == 0) return 0;
   if (!IsSamePlace(map.layout(), map.placement().writes())) return kMoveAtOnce;
-  return LiesIn(map.layout(), DestinationOf(file)) ? 0 : IdleTimeOf(file);
+  return map.runs().empty() || LiesIn(map.layout(), DestinationOf(file)) ? 0 : IdleTimeOf(file);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/layers/layer_links.h"
 #include "metaserver/machine/layers/move_wishes.h"
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/pools.h"
 #include "rpc/pool_layout.h"
 
@@ -195,6 +196,7 @@ Status AdoptMovedLayers(const v1::RestoreCommand::MovedLayers& moved, MetadataTr
   }
   state.set_cluster_version(std::max(state.cluster_version(), kMovesClusterVersion));
   if (state.books().era() == 0) state.mutable_books()->set_era(kRestoreEraStep);
+  if (MetaBugIs(MetaBug::kRestoreIgnoresMove)) return OkStatus();
   InodeId upper;
   for (const FoundLayer& found : moved.layers()) {
     ASSIGN_OR_RETURN(std::optional<v1::LayerRecord> known, FindLayer(txn, InodeId(found.id())));

@@ -23,6 +23,7 @@ enum class MetaBug {
   kMoveKeepsLimits,        // Rule E1.
   kMoveSparesOldTokens,    // Rule E9.
   kLastOfSnapshots = kMoveSparesOldTokens,
+  kRestoreIgnoresMove,  // Rule E10. Found by tests/metaserver/machine/layers.
   // Found by tests/simulation/metaserver.
   kTouchesUnrecalled,    // Rule T1.
   kTagIgnoresWriter,     // Rule T2.

@@ -11,6 +11,7 @@
 #include "chunkserver/store/store_features.h"
 #include "common/crc32c.h"
 #include "common/durable_leveldb.h"
+#include "tests/common/equal_crcs.h"
 #include "tests/common/require.h"
 
 namespace cairn {
@@ -258,6 +259,11 @@ std::string MoveCluster::Noise(size_t size_bytes, uint64_t seed) {
   std::vector<uint64_t> words((size_bytes / sizeof(uint64_t)) + 1);
   uint64_t last = seed;
   for (uint64_t& word : words) word = last = MixBits(last);
+  // Every other block ends with its own CRC, so all of those have the same one.
+  const std::span<std::byte> bytes = std::as_writable_bytes(std::span(words));
+  for (size_t at = kBlockSize; at + kBlockSize <= size_bytes; at += size_t{2} * kBlockSize) {
+    ApplyCrcPattern(CrcPattern::kSelfChecksummed, bytes.subspan(at, kBlockSize));
+  }
   return {reinterpret_cast<const char*>(words.data()), size_bytes};
 }
 
@@ -412,7 +418,7 @@ void MoveCluster::FlipByte(ServerId server, ChunkId id, uint32_t block) {
 }
 
 void MoveCluster::Falsify(ServerId server, PgId group, ChunkId id, uint32_t block) {
-  const Payload bytes = Payload::CopyOf(Block('!'));
+  const Payload bytes = Payload::CopyOf(EqualCrcBlock('!'));
   const uint32_t crc = Crc32c(bytes.bytes());
   BlockInstall install;
   install.info = ValueOf(store(server).Info(id)).value_or(ChunkInfo());

@@ -71,7 +71,7 @@ class MoveCluster final : private ClusterReports {
   std::string DigestOfPart(uint64_t layer, uint32_t part);
   void DropPart(uint64_t layer, uint32_t part);
   void FlipByte(ServerId server, ChunkId id, uint32_t block);
-  // The block gets other bytes with a matching CRC.
+  // The block gets other bytes with a matching CRC, which is that of the odd blocks of Noise().
   void Falsify(ServerId server, PgId group, ChunkId id, uint32_t block);
 
   void SetReachable(ServerId server, bool is_reachable);

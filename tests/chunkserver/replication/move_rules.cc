@@ -1,5 +1,7 @@
 #include "tests/chunkserver/replication/move_rules.h"
 
+#include <isa-l/erasure_code.h>
+
 #include <array>
 
 #include "tests/common/require.h"
@@ -51,9 +53,35 @@ bool BypassesFalseParts(MoveCluster& cluster) {
   const v1::BaseLayer layer = cluster.PutCoded(kRuleLayer, OneStripe());
   for (const uint32_t part : {0U, kFirstParity}) {
     cluster.Falsify(cluster.ServerOfPart(part), cluster.GroupOf(MoveCluster::kCodedPool, part),
-                    MoveCluster::PartId(kRuleLayer, part), 3);
+                    MoveCluster::PartId(kRuleLayer, part), 2);
   }
   return ReadsStripe(cluster, layer);
+}
+
+bool StoresParityOfFormat(MoveCluster& cluster) {
+  cluster.PutCoded(kRuleLayer, OneStripe());
+  const auto parity = cluster.store(cluster.ServerOfPart(kFirstParity))
+                          .FetchBlocks(MoveCluster::PartId(kRuleLayer, kFirstParity), 0, 1);
+  // The first row of the Cauchy matrix, applied to the first byte of each cell.
+  const std::string stripe = OneStripe();
+  unsigned char expected = 0;
+  for (uint32_t part = 0; part < kFirstParity; ++part) {
+    expected ^= gf_mul(gf_inv(static_cast<unsigned char>(kFirstParity ^ part)),
+                       static_cast<unsigned char>(stripe[size_t{part} * kCellBytes]));
+  }
+  return ValueOf(parity).data.bytes().front() == std::byte{expected};
+}
+
+bool RestoresPartFromFourOthers(MoveCluster& cluster) {
+  cluster.PutCoded(kRuleLayer, OneStripe());
+  v1::ChunkUse use;
+  use.set_listed(true);
+  cluster.SetUse(use);
+  cluster.DropPart(kRuleLayer, 0);
+  cluster.SetReachable(cluster.ServerOfPart(1), false);
+  PartRepair& repair = cluster.replication(cluster.ServerOfPart(0)).repair().part_repair();
+  return repair.RestoreMissing(*cluster.row(cluster.GroupOf(MoveCluster::kCodedPool)))
+             .value_or(0) == 1;
 }
 
 bool FindsChunkWithoutOnePart(MoveCluster& cluster) {
@@ -81,6 +109,8 @@ std::span<const MoveRule> MoveRules() {
       {"E2OldMoveWrites", ReplicationBug::kOldMoveWrites, RefusesMoveOfOldEra},
       {"E3MoveNotSynced", ReplicationBug::kMoveNotSynced, KeepsMoveThroughPowerCut},
       {"E4DecodesUnchecked", ReplicationBug::kDecodesUnchecked, BypassesFalseParts},
+      {"E5OtherMatrix", ReplicationBug::kOtherMatrix, StoresParityOfFormat},
+      {"E7RebuildNeedsSpare", ReplicationBug::kRebuildNeedsSpare, RestoresPartFromFourOthers},
       {"E8OnePartProvesAbsence", ReplicationBug::kOnePartProvesAbsence, FindsChunkWithoutOnePart},
       {"E9OldTokenSeesHole", ReplicationBug::kOldTokenSeesHole, ShowsHoleOnlyToNewToken},
   });

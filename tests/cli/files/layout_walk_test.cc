@@ -24,11 +24,11 @@ TEST_F(LayoutWalkTest, APageIsRepeatedAfterATransientError) {
 
 TEST_F(LayoutWalkTest, TheWaitEndsWhenNoFileIsUnsettled) {
   page_.Clear();
-  EXPECT_TRUE(walker_.AwaitMoves(Deadline::After(std::chrono::hours(1))).ok());
+  EXPECT_TRUE(walker_.AwaitMoves(Deadline::After(std::chrono::hours(1))).has_value());
 }
 
 TEST_F(LayoutWalkTest, TheMoveContinuesAfterATimeout) {
-  const Status waited = walker_.AwaitMoves(Deadline::After(Duration(0)));
+  const Status waited = walker_.AwaitMoves(Deadline::After(Duration(0))).error();
   EXPECT_EQ(waited.code(), ErrorCode::kDeadlineExceeded);
   EXPECT_THAT(waited.message(), HasSubstr("the move continues"));
 }
@@ -36,7 +36,7 @@ TEST_F(LayoutWalkTest, TheMoveContinuesAfterATimeout) {
 TEST_F(LayoutWalkTest, TheWaitReportsObstaclesAndEndsWithCtrlC) {
   group_.layout_status->add_obstacles("pool 2 is full");
   err_.When("pool 2 is full", [] { EXPECT_EQ(std::raise(SIGINT), 0); });
-  EXPECT_EQ(walker_.AwaitMoves(Deadline::After(std::chrono::minutes(1))).message(),
+  EXPECT_EQ(walker_.AwaitMoves(Deadline::After(std::chrono::minutes(1))).error().message(),
             "interrupted; the move continues");
 }
 

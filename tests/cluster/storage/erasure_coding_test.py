@@ -2,6 +2,7 @@
 
 import collections
 import errno
+import hashlib
 import itertools
 import os
 import random
@@ -161,6 +162,8 @@ def any_two_lost_disks_are_read_around_and_three_are_named():
             c.wait_healthy()
         c.kill("chunk", 1)
         wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the disk to be missed")
+        wait_until(lambda: "further loss of 0 hosts or 1 disk" in
+                   c.cairn("health", check=False).stdout, 30, "health to give the tolerance")
         user("snapshot", "create", cold, "degraded")
         assert uncached(cold / ".snapshots/degraded/dense") == digests[cold / "dense"]
         for number in (2, 3):
@@ -203,6 +206,53 @@ def lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained():
         assert_digests(digests)
 
 
+def corrupt_three_parts(c, chunk):
+    """Flips one byte in the same row of three parts, among them both parity parts."""
+    for path in itertools.chain.from_iterable(c.chunk_files(n + 1) for n in range(3)):
+        if int(path.name.split("-")[1], 16) in (6 * chunk, 6 * chunk + 4, 6 * chunk + 5):
+            flip(path, 100)
+
+
+def overwriting_a_lost_chunk_repairs_the_file():
+    for layout in ((), ("--code", "off")):  # With the second, a move is stuck at the chunk.
+        with cluster(meta=1, chunkservers=3) as c:
+            cold = coded_directory(c)
+            write(cold / "file", 48 * MIB)
+            model = (cold / "file").read_bytes()
+            apply(c, cold)
+            corrupt_three_parts(c, 5)
+            assert c.cairn("scrub", "start", "--wait", check=False).returncode == 7
+            wait_until(lambda c=c: "/cold/file" in c.cairn("health", check=False).stdout, 30,
+                       "health to name the file")
+            if layout:
+                c.cairn("layout", "set", cold, *layout)
+                c.cairn("layout", "apply", cold)
+                wait_until(lambda c=c: answer(c, "layout", "status").get("stuck_inodes"), 60,
+                           "the move to stop")
+            backup_test.write_at(cold / "file", 20 * MIB, model[20 * MIB:20 * MIB + 4096])
+            apply(c, cold)
+            c.wait_healthy(ignore=("CHECKSUM_ERROR",))
+            c.cairn("scrub", "start", "--wait")
+            assert uncached(cold / "file") == hashlib.sha256(model).hexdigest()
+
+
+def a_pool_is_emptied_and_removed_although_it_had_small_files():
+    with cluster(meta=1, chunkservers=3) as c:
+        old = c.mount / "old"
+        old.mkdir()
+        c.cairn("layout", "set", old, "--copies", 1)
+        sizes = {"empty": 0, "inline": 100, "large": 2 * MIB}
+        digests = {old / name: write(old / name, size) for name, size in sizes.items()}
+        (pool,) = (each["pool"]["id"] for each in answer(c, "layout", "status")["pools"]
+                   if each["pool"]["copies"] == 1)
+        apply(c, old, "--copies", 3)
+        wait_until(lambda: c.cairn("pool", "rm", pool, check=False).returncode == 0, 30,
+                   "the disks to report that the pool is empty")
+        assert_digests(digests)
+        backup_test.write_at(old / "inline", 100, os.urandom(MIB))
+        assert len(where(c, old / "inline")["chunks"][0]["members"]) == 3
+
+
 def files_in_use_move_between_copies_and_parts():
     with cluster(meta=1, chunkservers=3, mounts=2) as c:
         directory = coded_directory(c)
@@ -239,6 +289,7 @@ def files_in_use_move_between_copies_and_parts():
                     rows += 1
                 assert mover.returncode == 0
                 assert (c.mounts[1] / "cold/image").read_bytes() == model
+            os.posix_fadvise(paused.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
             assert os.lseek(paused.fileno(), 5 * MIB, os.SEEK_DATA) == 5 * MIB
             paused.seek(4096)
             assert head + paused.readall() == (directory / "still").read_bytes()
@@ -260,14 +311,21 @@ def data_that_another_tree_keeps_stays_safe():
         for name in ("moved", "cloned"):
             write(important / name, 2 * MIB)
         write(scratch / "own", 2 * MIB)
+        (important / "tree").mkdir()
+        write(important / "tree/unchanged", 2 * MIB)
         user("clone", important / "cloned", scratch / "clone")
         user("snapshot", "create", important, "nightly")
         (important / "moved").rename(scratch / "moved")
         (important / "cloned").unlink()
-        apply(c, scratch, "--copies", 1)
+        (important / "tree").rename(scratch / "tree")
+        (scratch / "frozen").mkdir()
+        user("freeze", scratch / "frozen")
+        refuses(c, 7, "scratch/frozen", "layout", "set", scratch, "-R", "--copies", 1)
+        applied = c.cairn("layout", "apply", scratch, "-R", "--less-safe", "--wait", check=False)
+        assert applied.returncode == 7 and "shared data of 3 files stays" in applied.stdout, applied
         copies = {path.name: len(where(c, path)["chunks"][0]["members"])
-                  for path in scratch.iterdir()}
-        assert copies == {"own": 1, "moved": 3, "clone": 3}
+                  for path in scratch.rglob("*") if path.is_file()}
+        assert copies == {"own": 1, "moved": 3, "clone": 3, "unchanged": 3}
 
 
 def idle_files_move_by_themselves_unless_paused():
@@ -370,6 +428,8 @@ if __name__ == "__main__":
     main(snapshots_and_clones_are_coded_and_nothing_seems_changed, bad_layouts_are_refused,
          any_two_lost_disks_are_read_around_and_three_are_named,
          lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained,
+         overwriting_a_lost_chunk_repairs_the_file,
+         a_pool_is_emptied_and_removed_although_it_had_small_files,
          files_in_use_move_between_copies_and_parts, idle_files_move_by_themselves_unless_paused,
          data_that_another_tree_keeps_stays_safe,
          six_disks_of_one_gibibyte_take_three_as_many_files,

@@ -1,6 +1,7 @@
 #include "metaserver/placement/coded_sets.h"
 
 #include <gmock/gmock.h>
+#include <gtest/gtest-spi.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include "metaserver/placement/fault_tolerance.h"
 #include "metaserver/placement/plan_groups.h"
 #include "metaserver/placement/plan_members.h"
+#include "metaserver/placement/seeded_bug.h"
 
 namespace cairn {
 namespace {
@@ -123,6 +125,24 @@ TEST_F(CodedSetsTest, ThreeHostsWaitForAThirdOne) {
   EXPECT_EQ(Settle(), static_cast<int>(groups_.size() / 3));
   EXPECT_EQ(Tolerance(), "1/1");
 }
+
+#ifdef CAIRN_SEEDED_BUGS
+TEST_F(CodedSetsTest, RuleE6FindsTheBug) {
+  AddDisks(3, 2);
+  CreateSets();
+  Lose(1);
+  Lose(2);
+  active_placement_bug = PlacementBug::kCrowdsHost;
+  ::testing::TestPartResultArray failures;
+  {
+    const ::testing::ScopedFakeTestPartResultReporter reporter(&failures);
+    Settle();
+  }
+  active_placement_bug = PlacementBug::kNone;
+  EXPECT_GT(failures.size(), 0);
+  EXPECT_GT(CountMostPartsOnHost(), 2);
+}
+#endif
 
 TEST_F(CodedSetsTest, ADiskIsRebuiltOnItsOwnHost) {
   AddDisks(3, 2);

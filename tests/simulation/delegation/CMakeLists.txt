@@ -3,7 +3,7 @@ cairn_test(delegation_simulation_test SIMULATOR SOURCES simulation_test.cc ${par
            DEPS cairn_meta_api cairn_client)
 
 # These libraries once more, with bugs that can be switched on. Their objects take precedence over the libraries' own.
-foreach(library cairn_delegation cairn_meta_machine cairn_meta_leader cairn_meta_api)
+foreach(library cairn_delegation cairn_meta_placement cairn_meta_machine cairn_meta_leader cairn_meta_api)
   get_target_property(sources ${library} SOURCES)
   get_target_property(folder ${library} SOURCE_DIR)
   list(TRANSFORM sources PREPEND ${folder}/)

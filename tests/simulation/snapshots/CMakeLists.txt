@@ -7,7 +7,9 @@ set_tests_properties(snapshot_simulation_long PROPERTIES LABELS nightly TIMEOUT 
 
 # The objects with bugs, which ../delegation makes, take precedence over the library's own.
 cairn_executable(snapshot_simulation_bugs_test
-                 SOURCES seeded_bugs_test.cc ${parts} $<TARGET_OBJECTS:cairn_meta_machine_with_bugs>
+                 SOURCES seeded_bugs_test.cc ../../metaserver/machine/layers/moved_layers_test.cc
+                         ../../metaserver/placement/coded_sets_test.cc ${parts}
+                         $<TARGET_OBJECTS:cairn_meta_placement_with_bugs> $<TARGET_OBJECTS:cairn_meta_machine_with_bugs>
                  DEPS cairn_meta_machine cairn_test_main)
 cairn_nightly_test(snapshot_simulation_bugs_test 1200)
 target_compile_definitions(snapshot_simulation_bugs_test PRIVATE CAIRN_SEEDED_BUGS)

@@ -16,7 +16,8 @@ void ModelMoves::Operate(InodeId directory, InodeId file) {
   if (choice < 14) return EndAnyGeneration();
   if (choice < 36) return PlaceAnyLayer();
   if (choice < 70 || file == kRootInode) return FireAnyTimer(/*recalls=*/true);
-  if (choice < 85) return ApplyLayout(directory, file);
+  if (choice < 78) return MergeAnyLayers(file);
+  if (choice < 89) return ApplyLayout(directory, file);
   PlaceFile(file, PlacementOf(directory));
 }
 
@@ -89,6 +90,30 @@ ErrorCode ModelMoves::PlaceLayer(InodeId layer, const v1::PoolPlace& place) {
   step.set_id(layer.value);
   *step.mutable_place() = place;
   return Run(step);
+}
+
+ErrorCode ModelMoves::MergeLayers(InodeId highest, InodeId lowest, const v1::PoolPlace& place) {
+  v1::LayerCommand::Step step;
+  step.set_kind(v1::LayerCommand::PLACE_LAYER);
+  step.set_id(highest.value);
+  step.set_cursor(lowest.value);
+  *step.mutable_place() = place;
+  return Run(step);
+}
+
+// It is often refused, which must change nothing.
+void ModelMoves::MergeAnyLayers(InodeId file) {
+  v1::LayerCommand::Step freeze;
+  freeze.set_kind(v1::LayerCommand::FREEZE);
+  freeze.set_id(file.value);
+  Run(freeze, /*recalls=*/true);
+  const std::vector<InodeId> layers = ListLayers(file);
+  if (layers.size() < 2) return;
+  const InodeId highest = world_.random.Chance(700) ? layers.front() : world_.OneOf(layers);
+  if (MergeLayers(highest, world_.OneOf(layers), DestinationOf(world_.Inode(file))) ==
+      ErrorCode::kOk) {
+    ++world_.counts["forced merges"];
+  }
 }
 
 void ModelMoves::ApplyLayout(InodeId directory, InodeId file) {

@@ -24,6 +24,7 @@ class ModelMoves {
   void ApplyLayout(InodeId directory, InodeId file);
   ErrorCode PlaceFile(InodeId file, const v1::FilePlacement& placement);
   ErrorCode PlaceLayer(InodeId layer, const v1::PoolPlace& place);
+  ErrorCode MergeLayers(InodeId highest, InodeId lowest, const v1::PoolPlace& place);
   ErrorCode Fire(v1::LayerCommand::Kind kind, const MoveTimer& timer, bool recalls);
   // Fires timers and reclaims until neither is left.
   void Settle();
@@ -41,6 +42,7 @@ class ModelMoves {
   v1::Pool LoadPool(uint32_t id) const;
   uint32_t AnyPool();
   void PlaceAnyLayer();
+  void MergeAnyLayers(InodeId file);
   void EndAnyGeneration();
 
   SnapshotWorld& world_;

@@ -29,6 +29,7 @@ TEST(SnapshotBugTest, EachIsFound) {
   for (int bug = 1; bug <= static_cast<int>(MetaBug::kLastOfSnapshots); ++bug) {
     EXPECT_NE(SearchWith(static_cast<MetaBug>(bug), 50), "") << "bug " << bug;
   }
+  active_meta_bug = MetaBug::kNone;
 }
 
 }  // namespace

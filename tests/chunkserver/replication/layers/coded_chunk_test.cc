@@ -74,6 +74,21 @@ TEST_F(CodedChunkTest, RuleE8ItIsAbsentOnlyIfThreeGroupsSaySoAndNoneHasAPart) {
   EXPECT_THAT(cluster_.Read(route, kMiB), StatusIs(ErrorCode::kIoError));
 }
 
+TEST_F(CodedChunkTest, ALostChunkFailsOnlyTheReadsThatReachIt) {
+  const v1::BaseLayer lowest = cluster_.PutCoded(7, bytes_);
+  const v1::BaseLayer lost = cluster_.PutCoded(8, Block('a'));
+  const v1::BaseLayer newer = cluster_.PutCoded(9, Block('b'));
+  for (const uint32_t part : {1U, 4U, 5U}) cluster_.DropPart(8, part);
+  MoveCluster::Route route = cluster_.ToFrozen({newer, lost, lowest});
+  EXPECT_TRUE(Shows(route, Block('b')));
+  EXPECT_THAT(cluster_.Read(route, kBlockSize, kBlockSize), StatusIs(ErrorCode::kIoError));
+  // This disk has the first part, whose absent blocks must not pass for zeros.
+  route.server = cluster_.ServerOfPart(0);
+  EXPECT_TRUE(Shows(route, bytes_.substr(kBlockSize, kBlockSize), kBlockSize));
+  EXPECT_THAT(cluster_.Run(cluster_.MakeMove(30, kCodedPool, {newer, lost, lowest})),
+              StatusIs(ErrorCode::kIoError));
+}
+
 TEST_F(CodedChunkTest, EveryPartMayBeCorruptInAnotherRow) {
   const MoveCluster::Route route = PutNext();
   for (uint32_t part = 0; part < kParts; ++part) {

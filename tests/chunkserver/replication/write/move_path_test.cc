@@ -97,7 +97,7 @@ TEST_F(MovePathTest, RepairsACorruptSourceButStopsAtReplicasThatDiffer) {
   cluster_.Put(10, kFirstPool, 0, bytes_);
   cluster_.FlipByte(kA, ChunkOf(10), 2);
   EXPECT_TRUE(Shows(cluster_.ToFrozen({Move(kLayer, kCodedPool, {source_})}), bytes_));
-  cluster_.Falsify(kB, cluster_.GroupOf(kFirstPool), ChunkOf(10), 2);
+  cluster_.Falsify(kB, cluster_.GroupOf(kFirstPool), ChunkOf(10), 3);
   EXPECT_THAT(cluster_.Run(cluster_.MakeMove(30, kCodedPool, {source_})),
               StatusIs(ErrorCode::kIoError));
 }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
+#include "metaserver/machine/rows/layer_rows.h"
 #include "metaserver/store/kv_store.h"
 #include "namespace/rows/schema.h"
 #include "tests/metaserver/store/memory_store.h"
@@ -31,6 +32,24 @@ TEST(ChunkNeedTest, RuleC11ANameOrAHolderKeepsTheChunks) {
 TEST(ChunkNeedTest, OnlyRegularFilesHaveChunks) {
   EXPECT_EQ(NeedOf(S_IFDIR, /*links=*/2, /*is_held=*/false), ChunkNeed::kNobody);
   EXPECT_EQ(FindChunkNeed(*MakeMemoryStore()->View(), InodeId(7), nullptr), ChunkNeed::kNobody);
+}
+
+// Otherwise a disk that is asked to repair such a part would report it as lost.
+TEST(ChunkNeedTest, ACodedLayerListsNoChunkThatOnlyLowerLayersHave) {
+  constexpr InodeId kLayer{9};
+  const auto store = MakeMemoryStore();
+  const std::string user = LayerUserKey(kLayer, {LayerUser::Kind::kFile, InodeId(7)});
+  ASSERT_TRUE(store->Write({{user, ""}}, false).ok());
+  v1::LayerRecord layer;
+  layer.set_state(v1::LayerRecord::FROZEN);
+  layer.mutable_code()->set_data_parts(4);
+  layer.mutable_code()->set_parity_parts(2);
+  AddRun(*layer.mutable_required(), 0, 4);
+  AddRun(*layer.mutable_runs(), 1, 2);
+  const FileChunks chunks =
+      FindChunksOf(*store->View(), kLayer, nullptr, &layer).value().value_or(FileChunks());
+  EXPECT_TRUE(RunsHold(chunks.shared_runs, 1));
+  EXPECT_FALSE(RunsHold(chunks.shared_runs, 2));
 }
 
 }  // namespace

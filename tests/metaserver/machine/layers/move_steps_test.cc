@@ -111,5 +111,26 @@ TEST_F(MoveStepsTest, AFileThatIsEmptiedDuringItsMoveLeavesNothing) {
   EXPECT_TRUE(world_.rows.KeysOf(schema::kLayerPrefix).empty());
 }
 
+TEST_F(MoveStepsTest, AFileWithoutChunksLeavesItsFormerPool) {
+  moves_.ApplyLayout(other_, file_);
+  moves_.Settle();
+  EXPECT_EQ(File().file().layout().pool(), kOtherPool);
+  Write(0, kChunk);
+  EXPECT_EQ(BytesIn(kOtherPool), kChunk);
+}
+
+TEST_F(MoveStepsTest, AForcedMergeTakesOverAnUnfinishedMove) {
+  const InodeId unfinished = BeginCoding();
+  Write(0, kChunk);
+  ASSERT_EQ(FireTimer(), ErrorCode::kOk);
+  const InodeId upper = moves_.ListLayers(file_).front();
+  EXPECT_EQ(moves_.MergeLayers(unfinished, unfinished, In(kCodedPool)), ErrorCode::kBusy);
+  ASSERT_EQ(moves_.MergeLayers(upper, file_, In(kCodedPool)), ErrorCode::kOk);
+  EXPECT_THAT(Layer(LayerAfterMoves(file_, 2)).sources(),
+              ::testing::ElementsAre(upper.value, file_.value, unfinished.value));
+  moves_.Settle();
+  EXPECT_EQ(BytesIn(kCodedPool), 3 * kChunk);
+}
+
 }  // namespace
 }  // namespace cairn::testing

@@ -1,5 +1,6 @@
 #include "metaserver/machine/layers/moved_layers.h"
 
+#include "metaserver/machine/rows/seeded_bug.h"
 #include "tests/metaserver/machine/layers/moves_test.h"
 
 namespace cairn::testing {
@@ -8,7 +9,7 @@ namespace {
 class RuleE10MovedLayers : public MovesTest {
  protected:
   // The rows go back to a backup of now, while the disks hold the file as coded.
-  void CodeAndRestore() {
+  v1::RestoreCommand::MovedLayers CodeAndLoadBackup() {
     const SortedRowView backup = world_.rows;
     moves_.Settle();
     v1::RestoreCommand::MovedLayers moved;
@@ -26,6 +27,11 @@ class RuleE10MovedLayers : public MovesTest {
       return OkStatus();
     });
     world_.Heartbeat();
+    return moved;
+  }
+
+  void CodeAndRestore() {
+    const v1::RestoreCommand::MovedLayers moved = CodeAndLoadBackup();
     for (int attempt = 0; attempt < 2; ++attempt) {
       world_.Change([&](MetadataTransaction& txn) { return AdoptMovedLayers(moved, txn); });
       ExpectBytesAreKept();
@@ -51,6 +57,18 @@ TEST_F(RuleE10MovedLayers, ABackupFromDuringTheMoveFollowsIt) {
   BeginCoding();
   CodeAndRestore();
 }
+
+#ifdef CAIRN_SEEDED_BUGS
+TEST_F(RuleE10MovedLayers, FindsTheBug) {
+  Write(0, 3 * kChunk);
+  const v1::RestoreCommand::MovedLayers moved = CodeAndLoadBackup();
+  for (const MetaBug bug : {MetaBug::kRestoreIgnoresMove, MetaBug::kNone}) {
+    active_meta_bug = bug;
+    world_.Change([&](MetadataTransaction& txn) { return AdoptMovedLayers(moved, txn); });
+    EXPECT_EQ(world_.Read(kRootInode) == world_.Expected(kRootInode), bug == MetaBug::kNone);
+  }
+}
+#endif
 
 TEST_F(RuleE10MovedLayers, ASavedPoolGetsGroupsWithoutMembers) {
   v1::Pool saved;
