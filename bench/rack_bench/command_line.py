@@ -5,6 +5,7 @@ Targets take turns within each round, and the table shows medians. Measuring nee
   bench/rack --install
   bench/rack --targets cairn --only write,read --rounds 1
   bench/rack --targets cairn --only repair --servers 12
+  bench/rack --targets cairn,ceph --only coding
   bench/rack --sweep --links 100 --mounts 4,16 --sizes 1M
   bench/rack --up --mbit 50
 """
@@ -26,12 +27,14 @@ from comparison import packages
 from comparison.command_line import STOP_SIGNALS, names_from
 from comparison.processes import Failure
 
-from . import interactive, sweep
+from . import coding, interactive, sweep
+from .ceph import Ceph
+from .coded_target import CodedCairn, CodedTarget
 from .copying import COPYING
 from .disks import SlowDisks
 from .hosts import SERVER_COUNT, Rack
 from .ingest import ingest
-from .targets import TARGETS, Cairn
+from .targets import TARGETS, Cairn, Target
 from .tree_copy import PACKAGES as COPY_PACKAGES
 from .tree_copy import tree_copy
 from .workloads import WORKLOADS, Bench, Row
@@ -41,7 +44,10 @@ DELAY_PACKAGES = ("vde-switch", "vde-wirefilter")
 QUICK_SCALE = 0.05
 DEFAULT_MBIT = 200
 CAIRN_WORKLOADS = {**COPYING, "copy": tree_copy}  # Each starts a cluster of its own.
-ALL_WORKLOADS: dict[str, object] = {**WORKLOADS, **CAIRN_WORKLOADS, "ingest": ingest}
+ALL_WORKLOADS: dict[str, object] = {**WORKLOADS, **CAIRN_WORKLOADS, "ingest": ingest,
+                                    "coding": coding}
+CODED_TARGETS: dict[str, type[CodedTarget]] = {"cairn": CodedCairn, "ceph": Ceph}
+ALL_TARGETS: dict[str, type[Target]] = {**TARGETS, "ceph": Ceph}
 # By what was measured, and then by target.
 Figures = dict[str, dict[str, list[Row]]]
 Rows = Generator[Row, None, None]
@@ -54,8 +60,9 @@ def make_parser() -> argparse.ArgumentParser:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", type=pathlib.Path, default="build/release/bin",
                         help="the directory of Cairn's programs")
-    parser.add_argument("--targets", type=functools.partial(names_from, TARGETS),
-                        help="all by default, and cairn with --sweep or --up")
+    parser.add_argument("--targets", type=functools.partial(names_from, ALL_TARGETS),
+                        help="cairn,moosefs by default, and cairn with --sweep or --up; "
+                             "ceph runs only the workload coding")
     parser.add_argument("--only", type=functools.partial(names_from, ALL_WORKLOADS),
                         default="all", metavar="WORKLOADS")
     parser.add_argument("--servers", type=int, choices=range(SERVER_COUNT, 25), metavar="COUNT",
@@ -82,14 +89,18 @@ def make_parser() -> argparse.ArgumentParser:
     return parser
 
 
+def make_bench(options: argparse.Namespace, target: Target, disks: SlowDisks | None) -> Bench:
+    return Bench(target, QUICK_SCALE if options.quick else 1, disks,
+                 1 if options.fixed_sizes else options.mbit / DEFAULT_MBIT)
+
+
 def measure(options: argparse.Namespace, name: str, workloads: list[str]) -> Rows:
     with Rack(options.mbit, options.delay, logs=options.logs) as rack:
         rack.connect()
         disks = SlowDisks(rack) if "disks" in workloads else None
         target = TARGETS[name](rack, options.bin.resolve())
         target.start()
-        bench = Bench(target, QUICK_SCALE if options.quick else 1, disks,
-                      1 if options.fixed_sizes else options.mbit / DEFAULT_MBIT)
+        bench = make_bench(options, target, disks)
         for workload in workloads:
             yield from WORKLOADS[workload](bench)
 
@@ -109,6 +120,14 @@ def measure_ingest(options: argparse.Namespace) -> Rows:
 def measure_copying(options: argparse.Namespace, workload: str) -> Rows:
     with unstarted_cairn(options) as cairn:
         yield from CAIRN_WORKLOADS[workload](cairn, QUICK_SCALE if options.quick else 1)
+
+
+def measure_coding(options: argparse.Namespace, name: str, part: coding.Part) -> Rows:
+    with Rack(options.mbit, options.delay, coding.SERVER_COUNT, logs=options.logs) as rack:
+        rack.connect()
+        target = CODED_TARGETS[name](rack, options.bin.resolve())
+        target.start()
+        yield from part(target, make_bench(options, target, None))
 
 
 def cell(rows: list[Row]) -> str:
@@ -132,7 +151,7 @@ def prepare(options: argparse.Namespace) -> None:
         raise Failure("measuring needs root")
     if "cairn" in options.targets and not (options.bin / "cairn").is_file():
         raise Failure(f"{options.bin} has no program `cairn`: build it, or give --bin")
-    needed = [*PACKAGES, *(each for name in options.targets for each in TARGETS[name].packages)]
+    needed = [*PACKAGES, *(each for name in options.targets for each in ALL_TARGETS[name].packages)]
     if options.delay:
         needed += DELAY_PACKAGES
     if "copy" in options.only and not (options.sweep or options.up):
@@ -147,12 +166,15 @@ def run_rounds(options: argparse.Namespace, figures: Figures) -> None:
     chosen = [name for name in WORKLOADS if name in options.only]
     racks = ([name for name in chosen if name != "disks"], ["disks"] if "disks" in chosen else [])
     for target in options.targets * options.rounds:
-        runs = [measure(options, target, workloads) for workloads in filter(None, racks)]
+        runs = [measure(options, target, workloads) for workloads in racks
+                if workloads and target in TARGETS]
         if target == "cairn":
             runs += [measure_copying(options, name) for name in CAIRN_WORKLOADS
                      if name in options.only]
             if "ingest" in options.only:
                 runs.append(measure_ingest(options))
+        if "coding" in options.only:
+            runs += [measure_coding(options, target, part) for part in coding.PARTS.get(target, [])]
         for rows in runs:
             with contextlib.closing(rows):
                 for row in rows:
@@ -173,6 +195,8 @@ def main() -> int:
         options.targets = ["cairn"] if options.sweep or options.up else list(TARGETS)
     if options.up and options.targets != ["cairn"]:
         parser.error("--up starts only Cairn")
+    if "ceph" in options.targets and (options.sweep or "coding" not in options.only):
+        parser.error("ceph runs only the workload coding")
     for number in STOP_SIGNALS:
         signal.signal(number, stop)
     figures: Figures = collections.defaultdict(dict)

@@ -1,0 +1,165 @@
+"""Files are coded as 4+2, and read, loaded, rebuilt and drained. Ceph can take part."""
+
+import itertools
+import signal
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+from comparison.processes import wait_until
+
+from .coded_target import CODE, DATA_PARTS, PARITY_PARTS, CodedCairn, CodedTarget
+from .copying import PATIENCE_SECONDS
+from .distinct_files import read, timed_reads, write
+from .files import at_once, timed
+from .hosts import CLIENTS, MIB
+from .traffic import PayloadCounter
+from .workloads import Bench, Row
+
+SERVER_COUNT = DATA_PARTS + PARITY_PARTS + 1  # Ceph rebuilds a part only on a host without one.
+VICTIM = f"s{SERVER_COUNT}"
+FILE_MIB = 256  # Each client has one such file.
+LOAD_FILES, LOAD_FILE_MIB = 16, 64
+FREEZE_SECONDS = 30
+FAST = 100  # Links with so many times their speed are no limit.
+
+
+def store(target: CodedTarget, directory: str, mib: int) -> None:
+    """Writes a file for each client. They are coded if the directory is "coded"."""
+    with target.rack.links(target.rack.servers + CLIENTS, FAST):
+        place = target.mount("c1") / directory
+        if directory == "coded":
+            target.make_coded_directory(place, when_written=False)
+        else:
+            place.mkdir()
+        for host in CLIENTS:
+            write(place / host, mib)
+        if directory == "coded":
+            target.code_files(place)
+            wait_until(lambda: all(target.is_coded(place / host) for host in CLIENTS), 10,
+                       "the files to be reported as coded")
+
+
+def read_rate(target: CodedTarget, directory: str, hosts: list[str], mib: int) -> float:
+    """Each host reads its file on a new mount. Returns the MiB/s of all together."""
+    paths = [target.mount(host) / directory / host for host in hosts]
+    return len(hosts) * mib / timed(at_once, lambda path: read(path, mib), paths)
+
+
+def verify(target: CodedTarget, names: list[str], mib: int) -> None:
+    with target.rack.links(target.rack.servers + CLIENTS, FAST):
+        place = target.mount("c2")
+        for name in names:
+            read(place / "coded" / name, mib)
+
+
+def kill_victim(target: CodedTarget) -> None:
+    target.rack.processes[VICTIM].kill()
+    wait_until(lambda: target.is_down(VICTIM), 120, "the loss to be noticed")
+
+
+def bytes_of_victim(target: CodedTarget, mib: int) -> int:
+    """Waits until the servers report the parts of so much data and no replicas of it."""
+    parts = mib * MIB * (DATA_PARTS + PARITY_PARTS) / DATA_PARTS
+    # The margin covers checksums and the three copies of Cairn's probe file.
+    wait_until(lambda: 0 <= sum(target.stored_bytes().values()) - parts <= parts / 200 + 4 * MIB,
+               120, "the servers to hold only parts")
+    return target.stored_bytes()[VICTIM]
+
+
+def payload_bytes(counter: PayloadCounter) -> int:
+    """Counts what all hosts have sent. While no client reads, nearly all of it goes to servers."""
+    return sum(sample.payload_bytes for sample in counter.sample(counter.rack.address).values())
+
+
+def longest_read_with_freeze(target: CodedTarget, mib: int) -> float:
+    """Freezes the victim after an eighth of a file, and kills it if the reading takes too long."""
+    victim = target.rack.processes[VICTIM]
+    reads = timed_reads(target.mount("c2") / "coded/c2", mib)
+    list(itertools.islice(reads, mib // 8))
+    victim.send_signal(signal.SIGSTOP)
+    longest = 0.0
+    while True:
+        cap = threading.Timer(FREEZE_SECONDS, victim.kill)
+        cap.start()
+        try:
+            seconds = next(reads, None)
+        finally:
+            cap.cancel()
+        if seconds is None:
+            return longest
+        longest = max(longest, seconds)
+
+
+def reading(target: CodedTarget, bench: Bench) -> Iterator[Row]:
+    mib = bench.sized(FILE_MIB)
+    store(target, "copies", mib)
+    store(target, "coded", mib)
+    with_copies = {}
+    for who, hosts in (("one client reads", ["c2"]), ("four clients read", CLIENTS)):
+        rate = with_copies[len(hosts)] = read_rate(target, "copies", hosts, mib)
+        yield Row(f"{who} three copies, MiB/s", rate, bench.links(len(hosts)))
+        yield Row(f"{who} {CODE}, MiB/s", read_rate(target, "coded", hosts, mib), rate)
+    target.postpone_rebuilds()
+    yield Row(f"{CODE}, one server frozen: slowest read of 1 MiB, ms",
+              1000 * longest_read_with_freeze(target, mib))
+    kill_victim(target)
+    yield Row(f"{CODE}, one server dead: one client reads, MiB/s",
+              read_rate(target, "coded", ["c2"], mib), with_copies[1])
+
+
+def loading_and_rebuilding(target: CodedTarget, bench: Bench) -> Iterator[Row]:
+    counter = PayloadCounter(target.rack)
+    names, mib = [str(number) for number in range(LOAD_FILES)], max(2, bench.sized(LOAD_FILE_MIB))
+    total_mib = len(names) * mib
+    place = target.mount("c1") / "coded"
+    target.make_coded_directory(place, when_written=True)
+    before, began = payload_bytes(counter), time.monotonic()
+    for name in names:
+        write(place / name, mib)
+    writing = time.monotonic() - began
+    left = list(names)
+
+    def are_coded() -> bool:
+        while left and target.is_coded(place / left[0]):
+            del left[0]
+        return not left
+
+    wait_until(are_coded, PATIENCE_SECONDS, "the files to be coded")
+    seconds = time.monotonic() - began
+    yield Row(f"loading {CODE}: until all is coded, MiB/s", total_mib / seconds, bench.links())
+    yield Row(f"loading {CODE}: as the writer sees it, MiB/s", total_mib / writing, bench.links())
+    yield Row(f"loading {CODE}: servers receive, bytes per 100",
+              100 * (payload_bytes(counter) - before) / (total_mib * MIB))
+
+    lost = bytes_of_victim(target, total_mib)
+    target.postpone_rebuilds()
+    kill_victim(target)
+    before = payload_bytes(counter)
+    seconds = timed(target.rebuild, VICTIM)
+    received = payload_bytes(counter) - before
+    verify(target, names, mib)
+    yield Row(f"rebuilding {CODE}: lost, MiB", lost / MIB)
+    yield Row(f"rebuilding {CODE}: MiB/s", lost / MIB / seconds,
+              bench.links((SERVER_COUNT - 1) / DATA_PARTS))
+    yield Row(f"rebuilding {CODE}: servers receive, bytes per 100 lost", 100 * received / lost)
+
+
+def draining(target: CodedTarget, bench: Bench) -> Iterator[Row]:
+    assert isinstance(target, CodedCairn)
+    counter, mib = PayloadCounter(target.rack), bench.sized(FILE_MIB)
+    store(target, "coded", mib)
+    held = bytes_of_victim(target, len(CLIENTS) * mib)
+    before = payload_bytes(counter)
+    seconds = timed(target.drain, VICTIM)
+    received = payload_bytes(counter) - before
+    kill_victim(target)
+    verify(target, CLIENTS, mib)
+    yield Row(f"draining {CODE}: MiB/s", held / MIB / seconds, bench.links())
+    yield Row(f"draining {CODE}: servers receive, bytes per 100 moved", 100 * received / held)
+
+
+# Each part needs a rack of its own.
+Part = Callable[[CodedTarget, Bench], Iterator[Row]]
+PARTS: dict[str, list[Part]] = {"cairn": [reading, loading_and_rebuilding, draining],
+                                "ceph": [reading, loading_and_rebuilding]}
