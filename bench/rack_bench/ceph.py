@@ -100,6 +100,9 @@ class Ceph(CodedTarget):
         self._ask("osd", "out", self.rack.servers.index(host))
         wait_until(is_rebuilt, PATIENCE_SECONDS, "the rebuild")
 
+    def await_last_move(self) -> None:
+        wait_until(self._is_whole, PATIENCE_SECONDS, "clean placement groups")
+
     def _start_osd(self, host: str) -> None:
         number, identity = self.rack.servers.index(host), uuid.uuid4()
         self._ask("osd", "new", identity, number)

@@ -7,11 +7,12 @@ from typing import Any
 
 from comparison.processes import run, wait_until
 
-from .copying import PATIENCE_SECONDS, count_copies, disks_of
+from .copying import PATIENCE_SECONDS, await_quiet, disks_of
 from .targets import Cairn, Target
 
 DATA_PARTS, PARITY_PARTS = 4, 2
 CODE = f"{DATA_PARTS}+{PARITY_PARTS}"
+QUIET_SECONDS = 3
 
 
 class CodedTarget(Target):
@@ -42,10 +43,12 @@ class CodedTarget(Target):
     def rebuild(self, host: str) -> None:
         """Gives up the dead host, and returns when all data has its full redundancy again."""
 
+    @abc.abstractmethod
+    def await_last_move(self) -> None:
+        """Returns when no part is being moved to a better place any more."""
+
 
 class CodedCairn(Cairn, CodedTarget):
-    wanted_members = 0
-
     def make_coded_directory(self, directory: pathlib.Path, when_written: bool) -> None:
         directory.mkdir()
         idle = "1s" if when_written else "1d"
@@ -64,19 +67,20 @@ class CodedCairn(Cairn, CodedTarget):
 
     def postpone_rebuilds(self) -> None:
         self._ask("repair", "grace", "1h")
-        self.wanted_members = count_copies(self)
 
     def is_down(self, host: str) -> bool:
-        return not disks_of(self)[host]["up"]
+        return not disks_of(self)[host]["up"] and bool(self._repair().get("groups_left"))
 
     def rebuild(self, host: str) -> None:
-        def is_rebuilt() -> bool:
-            others = [disk for name, disk in disks_of(self).items() if name != host]
-            return bool(sum(disk["active_groups"] for disk in others) >= self.wanted_members)
-
         self.repair_now()
-        wait_until(is_rebuilt, PATIENCE_SECONDS, "the rebuild")
+        wait_until(lambda: self._repair().get("ended"), PATIENCE_SECONDS, "the rebuild")
+
+    def await_last_move(self) -> None:
+        await_quiet(self, QUIET_SECONDS)
 
     def drain(self, host: str) -> None:
         run(*self.admin_command("server", "drain", self.rack.address[host], "--wait"),
             seconds=PATIENCE_SECONDS)
+
+    def _repair(self) -> dict[str, Any]:
+        return self.status().get("repair") or {}

@@ -137,6 +137,7 @@ def loading_and_rebuilding(target: CodedTarget, bench: Bench) -> Iterator[Row]:
     kill_victim(target)
     before = payload_bytes(counter)
     seconds = timed(target.rebuild, VICTIM)
+    target.await_last_move()
     received = payload_bytes(counter) - before
     verify(target, names, mib)
     yield Row(f"rebuilding {CODE}: lost, MiB", lost / MIB)
