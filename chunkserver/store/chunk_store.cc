@@ -515,6 +515,12 @@ Result<BlockCheck> LocalChunkStore::CheckLocked(Chunk& chunk, uint32_t first_blo
 Result<BlockCheck> LocalChunkStore::Check(ChunkId id, uint32_t first_block, uint32_t count) {
   RETURN_IF_ERROR(parts_.health.Check());
   std::shared_ptr<Chunk> chunk = parts_.chunks.Get(id);
+  if (first_block == 0) {
+    absl::WriterMutexLock lock(&chunk->mu);
+    if (Status closed = chunk->CloseIfDeleted(); !closed.ok()) {
+      return Fail(parts_.health.Note(std::move(closed)));
+    }
+  }
   {
     absl::ReaderMutexLock lock(&chunk->mu);
     Result<BlockCheck> check = Noted(CheckLocked(*chunk, first_block, count, /*settle=*/false));

@@ -110,6 +110,16 @@ void Chunk::ForgetSize() {
   size_.reset();
 }
 
+Status Chunk::CloseIfDeleted() {
+  absl::MutexLock lock(&loading_);
+  if (file_ == nullptr) return OkStatus();
+  ASSIGN_OR_RETURN(const bool exists, files_.Exists(id_));
+  if (exists) return OkStatus();
+  file_.reset();
+  size_.reset();
+  return OkStatus();
+}
+
 void Chunk::Reset() {
   absl::MutexLock lock(&loading_);
   loaded_ = false;

@@ -59,6 +59,8 @@ class Chunk {
   void NoteWritten(uint64_t size_bytes);
   // *Exclusive.* The file's size is not known any more.
   void ForgetSize();
+  // *Exclusive.* Closes the file if another program has deleted it, so that its loss shows.
+  Status CloseIfDeleted();
   // *Exclusive.* The chunk was removed, or its state on disk is not known any more.
   void Reset();
 
