@@ -16,6 +16,8 @@ using Disk = TargetLoads::Disk;
 // its room. Otherwise the first files of a cluster would keep it moving.
 constexpr double kBalanceLimit = 0.08;
 constexpr double kLeastPartOfRoom = 0.001;
+// Moves between pools fill some groups and empty others, so a small difference does not last.
+constexpr double kLeastPartOfRoomDuringMoves = 0.02;
 // A source that has nothing for so many disks is given up, which bounds the work of a plan.
 constexpr int kMostFruitlessTries = 64;
 
@@ -159,10 +161,12 @@ bool NeedsRound(const MovePlan& plan) {
     memberships += static_cast<double>(disk.groups.size());
     weights += disk.stays ? disk.weight : 0;
   }
+  const double least_part =
+      plan.shape().files_are_moving ? kLeastPartOfRoomDuringMoves : kLeastPartOfRoom;
   return std::ranges::any_of(plan.shape().targets, [&](const auto& entry) {
     const Disk& disk = plan.loads().DiskOf(entry.first);
     if (!disk.stays || !IsOff(disk, kBalanceLimit)) return false;
-    return std::abs(ExcessOf(disk)) > kLeastPartOfRoom * disk.room ||
+    return std::abs(ExcessOf(disk)) > least_part * disk.room ||
            2 * static_cast<double>(disk.groups.size()) * weights < memberships * disk.weight;
   });
 }
@@ -175,7 +179,9 @@ bool BalanceBytes(MovePlan& plan) {
     is_moving = is_moving || (standing.leaver && !standing.is_light);
     is_copying = is_copying || (standing.comer && !standing.is_light);
   }
-  if (!is_moving && !plan.shape().was_balancing && !NeedsRound(plan)) return false;
+  const bool continues =
+      (is_moving || plan.shape().was_balancing) && !plan.shape().files_are_moving;
+  if (!continues && !NeedsRound(plan)) return is_moving && is_copying;
   const size_t before = plan.change_count();
   ByteMoves(plan, ByteMoves::Rule::kDirect).Run();
   if (!is_moving && plan.change_count() == before) {

@@ -71,6 +71,7 @@ struct ClusterShape {
   GroupSizes sizes;  // those that are known
   std::map<std::pair<PgId, ServerId>, CopyState> copies;
   bool was_balancing = false;  // Bytes have just moved for balance, so that round goes on.
+  bool files_are_moving = false;  // Files are changing pools, while space is not short.
   bool replicas_send = false;  // A backfill takes its bytes from every active member.
 };
 

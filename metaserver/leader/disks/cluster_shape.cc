@@ -103,6 +103,7 @@ PlacementTarget LookAtTarget(const MapSnapshot& map, const ServerRegistry& regis
 ClusterShape LookAtShape(const MapSnapshot& map, const ServerRegistry& registry, WallTime now) {
   ClusterShape shape{&map.pools, &map.groups, {}, {}, {}};
   shape.replicas_send = map.cluster_version >= kLargeMapClusterVersion;
+  shape.files_are_moving = registry.files_are_moving();
   shape.sizes.reserve(map.groups.size());
   for (const auto& [id, record] : map.servers) {
     shape.targets.Put(id, LookAtTarget(map, registry, record, now));
@@ -132,7 +133,8 @@ MovePolicy PolicyOf(const MapSnapshot& map) {
 
 ShapeDigest DigestShape(const MapSnapshot& map, const ServerRegistry& registry, WallTime now) {
   const MovePolicy policy = PolicyOf(map);
-  ShapeDigest digest{MixBits(map.version) + map.cluster_version, 0};
+  ShapeDigest digest{MixBits(map.version) + map.cluster_version,
+                     registry.files_are_moving() ? 1U : 0U};
   const auto add = [](uint64_t& sum, uint64_t value) { sum = MixBits(sum) + value; };
   for (const auto& [id, record] : map.servers) {
     const PlacementTarget target = LookAtTarget(map, registry, record, now);

@@ -165,6 +165,9 @@ class ServerRegistry {
   uint64_t RoomInTrash() const;
   // Moves are about to free space, so no disk refuses a write for good either.
   void SetMovesFreeSpace(bool do_so) { moves_free_space_ = do_so; }
+  // As in ClusterShape.
+  void SetFilesAreMoving(bool do_so) { files_are_moving_ = do_so; }
+  bool files_are_moving() const { return files_are_moving_; }
   // The trash by the class of the files' pools, as last measured.
   void SetTrashOfClasses(std::map<std::string, uint64_t> bytes);
   uint64_t RoomInTrashOf(const std::string& disk_class) const;
@@ -216,6 +219,7 @@ class ServerRegistry {
   const Clock& clock_;
   CopyTally copy_tally_;
   std::atomic<bool> moves_free_space_ = false;
+  std::atomic<bool> files_are_moving_ = false;
   mutable absl::Mutex mu_;
   BootTime patient_since_ ABSL_GUARDED_BY(mu_);  // a start, or the end of a pause
   BootTime last_look_ ABSL_GUARDED_BY(mu_);

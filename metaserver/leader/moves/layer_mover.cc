@@ -167,6 +167,7 @@ void LayerMover::TakeReply(const Reply& reply) {
   if (pool != nullptr) unreleased_bytes_ += DiskBytesIn(*pool, size_bytes);
   const BootTime now = parts_.tasks.clock().Now();
   recent_bytes_[now] += size_bytes;
+  last_progress_ = now;
   if (now < move.not_before) return;  // Another chunk has just failed.
   move.failures = 0;
   move.obstacle = OkStatus();
@@ -324,8 +325,8 @@ void LayerMover::Publish(const std::string& hold) {
     }
   }
   if (!hold.empty()) report.obstacles.insert(hold);
-  if (!recent_bytes_.empty()) report.last_progress = recent_bytes_.rbegin()->first;
-  if (report.last_progress && !moves_.empty()) {
+  report.last_progress = last_progress_;
+  if (!recent_bytes_.empty() && !moves_.empty()) {
     const std::chrono::duration<double> time = now - recent_bytes_.begin()->first;
     uint64_t bytes = 0;
     for (const auto& [when, size_bytes] : recent_bytes_) bytes += size_bytes;

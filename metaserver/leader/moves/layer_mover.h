@@ -122,6 +122,7 @@ class LayerMover final : public MoveTaker {
   uint64_t unreleased_bytes_ = 0;
   uint64_t ordered_bytes_ = 0;  // What the orders under way may store.
   std::map<BootTime, uint64_t> recent_bytes_;
+  std::optional<BootTime> last_progress_;
   BootTime next_commit_;
   BootTime next_advance_;
   BootTime next_report_;

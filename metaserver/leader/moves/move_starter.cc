@@ -136,6 +136,11 @@ Status MoveStarter::WatchSpace(Round& round) {
   const bool is_held = !mover_.FindHold().empty() || (report.is_stuck && !has_progress);
   parts_.registry.SetMovesFreeSpace(!round.short_pools.empty() && !is_held &&
                                     (report.count > 0 || has_progress));
+  // The sources lose their chunks an era after the last one has moved.
+  const bool has_moved =
+      report.last_progress && round.now - *report.last_progress < 2 * kMoveEraPause;
+  const bool is_due = !timers.empty() && timers.front().due_ms <= round.now_ms;
+  parts_.registry.SetFilesAreMoving(round.short_pools.empty() && !is_held && (is_due || has_moved));
   load_limit_.SetRate(is_held ? 0 : rate);
   mover_.SetUrgent(!round.short_pools.empty());
   mover_.SetLoading(round.now < loads_until_);

@@ -68,7 +68,11 @@ class MovingWorld {
     server(id).silence = Duration::zero();
   }
 
-  ClusterShape Shape() const { return {&pools_, &groups_, targets_, sizes_, copies_}; }
+  ClusterShape Shape() const {
+    ClusterShape shape{&pools_, &groups_, targets_, sizes_, copies_};
+    shape.files_are_moving = files_are_moving_;
+    return shape;
+  }
   std::vector<v1::PlacementGroup> Plan() const { return PlanMoves(Shape(), policy_); }
 
   // Everything that follows from one look: plans, activations, and with `sync` catch-ups that end.
@@ -153,6 +157,7 @@ class MovingWorld {
   int planned() const { return planned_; }
   uint64_t moved_bytes() const { return moved_bytes_; }
   MovePolicy policy_;
+  bool files_are_moving_ = false;
 
  private:
   template <typename Predicate>

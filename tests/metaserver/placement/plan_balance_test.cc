@@ -101,6 +101,19 @@ TEST_F(PlanBalanceTest, FromThreeDisksToSixEndsEvenAndMovesLittle) {
   world.ExpectWhole(3);
 }
 
+TEST_F(PlanBalanceTest, WhileFilesChangePoolsOnlyALargeDifferenceIsEvened) {
+  FilledWorld world(5, 3);
+  world.Balance();
+  world.files_are_moving_ = true;
+  world.Fill(1, kRoom / 4000, random_);
+  world.SetRoom(1, kRoom / 2);
+  world.Balance();
+  EXPECT_EQ(world.moved_bytes(), 0u);
+  world.Fill(1, kRoom / 200, random_);
+  world.Balance();
+  EXPECT_GT(world.moved_bytes(), 0u);
+}
+
 TEST_F(PlanBalanceTest, AFewBytesAreSpreadOverANewDiskAndOtherwiseLeftAlone) {
   FilledWorld world(5, 3);
   world.Balance();
