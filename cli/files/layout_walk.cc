@@ -126,7 +126,8 @@ void LayoutWalker::ReportObstacles(const v1::LayoutStatus& status) {
     if (json_) {
       console_.err << JsonText({{"obstacle", obstacle}}) << "\n";
     } else {
-      console_.err << "cairn: " << WithoutControls(obstacle) << "\n";
+      console_.err << "cairn: some moves in the cluster wait: " << WithoutControls(obstacle)
+                   << "\n";
     }
   }
   obstacles_ = std::move(now);

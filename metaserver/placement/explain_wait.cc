@@ -82,7 +82,17 @@ std::string ExplainTargets(const ClusterShape& shape, const v1::PlacementGroup& 
                            uint32_t wanted, const MovePolicy& policy) {
   if (group.holds_parts()) {
     if (AnotherMayTake(shape, group, policy)) return "queued for repair";
-    return "no other host has a disk that can take the parts";
+    const PartSpread spread(shape);
+    const bool lacks_space = std::ranges::any_of(shape.targets, [&](const auto& entry) {
+      const PlacementTarget& disk = entry.second;
+      return disk.view.answers() && !disk.draining && !disk.in_maintenance &&
+             !IsOpenForGroups(disk, policy) && FindMember(group, disk.id) == nullptr &&
+             IsOfClass(disk, ClassOf(shape, group)) && spread.MayHold(group, disk);
+    });
+    return fmt::format(
+        "{} the parts of pool {}",
+        lacks_space ? "the other disks are too full for" : "no other host has a disk that can take",
+        group.pool());
   }
   uint32_t in_service = 0;
   uint32_t free_but_full = 0;

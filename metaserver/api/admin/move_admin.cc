@@ -71,6 +71,7 @@ Result<v1::LayoutStatus> MoveAdmin::Describe() const {
   MoveReport report = mover_.report();
   const std::string hold = mover_.FindHold();
   if (!hold.empty()) report.obstacles.insert(hold);
+  if (map->settings.moves_paused()) report.obstacles.erase(hold);  // It has a field of its own.
   AddMoves(report, status);
   status.set_is_paused(map->settings.moves_paused());
   status.set_is_urgent(mover_.is_urgent());

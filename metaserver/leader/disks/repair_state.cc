@@ -108,6 +108,7 @@ RepairLook LookAtRepair(const ClusterShape& shape) {
     if (has_one_sender && IsThrottled(shape, group)) look.throttled.insert(seen.source);
     if (copies.serving < copies.wanted) {
       ++look.groups_reduced;
+      look.lacks_parts |= group.holds_parts();
       look.reduced_bytes += copies.bytes;
     }
     const bool unknown = copies.serving > 0 && !shape.sizes.contains(id);
@@ -157,7 +158,7 @@ std::vector<v1::GroupRepair> ListRepairs(const ClusterShape& shape, const MovePo
 void RepairTracker::Load(const std::optional<v1::RepairRecord>& record) {
   record_ = record.value_or(v1::RepairRecord());
   left_bytes_ = record_.total_bytes() - std::min(record_.total_bytes(), record_.done_bytes());
-  only_moves_ = false;
+  only_moves_ = decodes_ = false;
   forecast_.Forget();
   groups_.clear();
   affected_.clear();
@@ -213,15 +214,17 @@ v1::NoteRepairCommand RepairTracker::End(WallTime wall) {
   const int64_t seconds =
       std::max<int64_t>(0, record_.ended().seconds() - record_.started().seconds());
   const std::string copied = copied_ ? BytesText(*copied_) + " copied" : "differences copied";
-  event.set_text(fmt::format("{}: {}, {} compared, {} in {}",
+  event.set_text(fmt::format("{}: {}, {} {}, {} in {}",
                              only_moves_ ? "all copies moved" : "redundancy restored",
                              GroupsText(record_.groups_total()), BytesText(record_.done_bytes()),
-                             copied, DurationInWords(static_cast<uint64_t>(seconds))));
+                             decodes_ ? "compared or decoded" : "compared", copied,
+                             DurationInWords(static_cast<uint64_t>(seconds))));
   return note;
 }
 
 void RepairTracker::Advance(const RepairLook& look, BootTime now) {
   only_moves_ = only_moves_ && look.groups_reduced == 0;
+  decodes_ |= look.lacks_parts;
   if (look.sizes_are_known) CountBytes(look, now);
   CountCopied(look);
   record_.set_groups_left(look.groups_left);

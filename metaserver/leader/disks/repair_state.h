@@ -41,6 +41,7 @@ struct RepairLook {
   std::vector<ServerId> missed;  // servers that should keep a copy and do not
   // Nobody has said yet how large some of these groups are: a new leader has just begun.
   bool sizes_are_known = true;
+  bool lacks_parts = false;  // Some of the reduced groups belong to a coded pool.
   std::map<PgId, GroupLook> groups;
   std::set<ServerId> alive;  // It is empty while no group lacks a copy.
   std::map<PgId, CopiedBytes> copied;  // By the catch-ups that have ended since the last look.
@@ -76,6 +77,7 @@ class RepairTracker {
   v1::RepairRecord record_;
   uint64_t left_bytes_ = 0;
   bool only_moves_ = false;  // no group was reduced: copies move from servers that are drained
+  bool decodes_ = false;     // Parts were missing. What is decoded does not count as copied.
   RepairForecast forecast_;
   // As at the last look, but each with the members that it had when it began to lack a copy.
   std::map<PgId, GroupLook> groups_;

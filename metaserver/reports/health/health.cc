@@ -18,6 +18,7 @@
 #include "metaserver/reports/health/setup_health.h"
 #include "metaserver/reports/search/data_risks.h"
 #include "metaserver/runtime/chunkserver_disks.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn {
 namespace {
@@ -176,12 +177,20 @@ void DiagnoseUnheard(const MapSnapshot& map, const ServersHealth& servers,
                                  "no heartbeat has reached the new leader yet"));
 }
 
-void DiagnoseDamage(const ServersHealth& servers, const ChunkserverDisks& disks,
-                    std::vector<v1::HealthItem>& items) {
+// A disk reports a part by its stored index.
+uint32_t IndexInFile(const MapSnapshot& map, const v1::LostChunk& chunk) {
+  const v1::PlacementGroup* group = map.FindGroup(PgId(chunk.group()));
+  const v1::Pool* pool = group == nullptr ? nullptr : map.FindPool(PoolId(group->pool()));
+  if (pool == nullptr || !pool->has_code()) return chunk.index();
+  return GeometryOf(pool->code()).ChunkOfStored(chunk.index());
+}
+
+void DiagnoseDamage(const MapSnapshot& map, const ServersHealth& servers,
+                    const ChunkserverDisks& disks, std::vector<v1::HealthItem>& items) {
   std::map<std::pair<uint64_t, uint32_t>, ServerId> damaged;
   for (const auto& [server, health] : servers) {
     for (const v1::LostChunk& chunk : health.counters.damaged) {
-      damaged.emplace(std::pair(chunk.inode(), chunk.index()), server);
+      damaged.emplace(std::pair(chunk.inode(), IndexInFile(map, chunk)), server);
     }
   }
   for (const auto& [chunk, server] : damaged) {
@@ -293,7 +302,7 @@ std::vector<v1::HealthItem> DiagnoseCluster(const MapSnapshot& map, const Server
   if (!map.restoring) DiagnoseGroups(map, servers, shape, disks, items);
   if (!map.restoring && items.empty()) DiagnoseUnheard(map, servers, disks, items);
   DiagnoseDivergence(servers, items);
-  DiagnoseDamage(servers, disks, items);
+  DiagnoseDamage(map, servers, disks, items);
   DiagnoseDiskFaults(map, servers, items);
   DiagnoseAiling(map, servers, items);
   DiagnoseSetup(map, servers, shape, items);

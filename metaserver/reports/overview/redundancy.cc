@@ -1,8 +1,11 @@
 #include "metaserver/reports/overview/redundancy.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
+
+#include "metaserver/placement/coded_sets.h"
 
 namespace cairn {
 namespace {
@@ -19,6 +22,13 @@ std::vector<ServerId> ServingDisks(const v1::PlacementGroup& group, const Server
   return disks;
 }
 
+// Parity is not counted, as further copies are not.
+uint64_t DataBytesOf(const v1::Pool* pool, uint64_t stored_bytes) {
+  if (pool == nullptr || !pool->has_code()) return stored_bytes;
+  const CodeGeometry code = GeometryOf(pool->code());
+  return stored_bytes / code.parts() * code.data_parts;
+}
+
 }  // namespace
 
 void AddRedundancy(const MapSnapshot& map, const ServersHealth& servers, const ClusterShape& shape,
@@ -29,7 +39,11 @@ void AddRedundancy(const MapSnapshot& map, const ServersHealth& servers, const C
     if (group.is_retired()) continue;
     const std::vector<ServerId> disks = ServingDisks(group, servers);
     const GroupRedundancy state = JudgeGroup(map, group, servers);
-    const uint32_t present = group.lost() ? 0 : state.serving;
+    uint32_t present = group.lost() ? 0 : state.serving;
+    if (group.holds_parts()) {  // A part is as safe as its set.
+      const int spare = CountSpareParts(map.pools, map.groups, group, ViewsOf(shape));
+      present = static_cast<uint32_t>(std::max(spare + 1, 0));
+    }
     v1::RedundancyCell& cell = cells[{state.wanted, present}];
     cell.set_wanted(state.wanted);
     cell.set_present(present);
@@ -37,7 +51,8 @@ void AddRedundancy(const MapSnapshot& map, const ServersHealth& servers, const C
     const auto size = shape.sizes.find(id);
     if (size == shape.sizes.end()) continue;
     cell.set_chunks(cell.chunks() + size->second.chunks);
-    cell.set_bytes(cell.bytes() + size->second.bytes);
+    cell.set_bytes(cell.bytes() +
+                   DataBytesOf(map.FindPool(PoolId(group.pool())), size->second.bytes));
     if (present == 1 && !group.holds_parts() && size->second.bytes > 0)
       only_copies[disks.front()] += size->second.bytes;
   }
