@@ -12,6 +12,7 @@
 #include "common/retry.h"
 #include "namespace/snapshot_ids.h"
 #include "rpc/attempt_deadline.h"
+#include "rpc/pool_layout.h"
 
 namespace cairn::client {
 
@@ -100,6 +101,26 @@ ChunkClient::ChunkClient(ChannelPool* channels, ClusterMapCache* map, MetadataCl
   next_sequence_ = static_cast<uint64_t>(now.seconds) * 1'000'000'000 + now.nanoseconds;
 }
 
+// A pool can be removed once its files have moved. No disk is then left to refuse an old token.
+Status ChunkClient::RenewTokenOfRemovedPool(ChunkFile& file, uint32_t index, TokenUse use,
+                                            Deadline deadline) {
+  const auto places = file.tokens().GetPlaced(use).places;
+  const v1::Layout layout = places == nullptr         ? file.layout()
+                            : use == TokenUse::kWrite ? places->layout
+                                                      : places->ForRead(index);
+  const auto is_retired = [&](const v1::BaseLayer& base) {
+    return CountsForChunk(base, index) && map_->IsRetired(LayoutIn(base.place(), layout), index);
+  };
+  const bool syncs_bases = use == TokenUse::kSync && places != nullptr;
+  const bool is_outdated = map_->IsRetired(layout, index) ||
+                           (syncs_bases && std::ranges::any_of(places->bases, is_retired));
+  if (!is_outdated) return OkStatus();
+  const BootTime began = SystemClock().Now();
+  RenewTokens(*metadata_, file, began, Earlier(deadline, kLongestRefresh));
+  if (file.tokens().WasAnsweredSince(began) && !file.tokens().IsGone()) return OkStatus();
+  return Status::Error(ErrorCode::kTokenRefused, "inode {} has left a removed pool", file.id());
+}
+
 Result<ChunkClient::Access> ChunkClient::GetAccess(ChunkFile& file, uint32_t index, TokenUse use,
                                                    Deadline deadline) {
   if (Status alive = metadata_->session().CheckAlive(file.session(), file.id()); !alive.ok()) {
@@ -117,6 +138,9 @@ Result<ChunkClient::Access> ChunkClient::GetAccess(ChunkFile& file, uint32_t ind
   }
   if (IsInSnapshot(file.id()) && file.tokens().IsGone()) {
     return Fail(ErrorCode::kStaleHandle, "the snapshot of inode {} was removed", file.id());
+  }
+  if (map_->has_retired_groups()) {
+    RETURN_IF_ERROR(RenewTokenOfRemovedPool(file, index, use, deadline));
   }
   // The layout is taken first. A newer one then comes with its generation, which an older token
   // does not serve (rule E1).

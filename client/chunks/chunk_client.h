@@ -171,6 +171,7 @@ class ChunkClient {
   static constexpr Duration kLongestSync = std::chrono::seconds(15);
   static constexpr Duration kLongestRefresh = std::chrono::seconds(2);
 
+  Status RenewTokenOfRemovedPool(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
   Result<Access> GetAccess(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
   Result<Target> RouteTo(v1::ChunkAddress address, v1::Layout layout, Deadline deadline);
   // A write goes to the top layer. Anything else goes to the highest layer that may have the chunk.

@@ -102,7 +102,11 @@ Result<absl::InlinedVector<ChunkClient::SyncTarget, 1>> ChunkClient::FindSyncTar
     const auto is_same = [&](const auto& known) { return known.first == each; };
     if (std::ranges::none_of(places, is_same)) places.emplace_back(each, epoch);
   };
-  if (oldest != kNoOwnWrite) add(place == WritePlace() ? top : place, oldest);
+  // A move has synced the writes to a pool that is gone, unless they were lost before it.
+  const v1::Layout written = place.ApplyTo(access.layout);
+  const bool has_moved = place != WritePlace() && place != top && map_->IsRetired(written, index) &&
+                         oldest >= map_->GetPowerLoss(written, index);
+  if (oldest != kNoOwnWrite && !has_moved) add(place == WritePlace() ? top : place, oldest);
   if (access.places == nullptr || access.places->has_top) add(top, kNoOwnWrite);
   if (access.places != nullptr) {
     for (const v1::BaseLayer& base : access.places->bases) {

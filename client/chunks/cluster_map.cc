@@ -142,6 +142,14 @@ PgId ClusterMapCache::GetGroup(const v1::Layout& layout, uint32_t index) const {
   return pool == pools_.end() ? PgId() : GroupOf(layout, pool->second, index).value_or(PgId());
 }
 
+bool ClusterMapCache::IsRetired(const v1::Layout& layout, uint32_t index) const {
+  if (!has_retired_groups_) return false;
+  const PgId id = GetGroup(layout, index);
+  absl::MutexLock lock(&mu_);
+  const auto group = groups_.find(id.value);
+  return group != groups_.end() && group->second.is_retired;
+}
+
 Epoch ClusterMapCache::GetPowerLoss(const v1::Layout& layout, uint32_t index) const {
   const PgId id = GetGroup(layout, index);
   absl::MutexLock lock(&mu_);
@@ -221,6 +229,8 @@ void ClusterMapCache::ApplyGroups(const v1::ClusterMap& map) {
     if (Epoch(row.epoch()) < known.epoch) continue;
     known.epoch = Epoch(row.epoch());
     known.lost = row.lost();
+    known.is_retired = row.is_retired();
+    if (row.is_retired()) has_retired_groups_ = true;
     power_losses_ += row.power_lost_epoch() - known.power_lost.value;
     known.power_lost = Epoch(row.power_lost_epoch());
     known.active.clear();

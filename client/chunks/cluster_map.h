@@ -63,6 +63,9 @@ class ClusterMapCache {
   PgId GetGroup(const v1::Layout& layout, uint32_t index) const;
   // Returns the epoch before which the chunk's group has last lost power, or 0.
   Epoch GetPowerLoss(const v1::Layout& layout, uint32_t index) const;
+  // Returns whether the chunk's group was retired, because no file had data in it any more.
+  bool IsRetired(const v1::Layout& layout, uint32_t index) const;
+  bool has_retired_groups() const { return has_retired_groups_; }
   uint64_t power_losses() const { return power_losses_; }  // As in ListenResponse.
   // Fetches the map if it lacks the layout's groups.
   Status Learn(const v1::Layout& layout, Deadline deadline);
@@ -88,6 +91,7 @@ class ClusterMapCache {
     Epoch epoch;
     Epoch power_lost;
     bool lost = false;
+    bool is_retired = false;
     absl::InlinedVector<uint32_t, 4> active;  // The primary is first.
   };
   // A fetch in several pages. One that has failed goes on from here.
@@ -109,6 +113,7 @@ class ClusterMapCache {
   std::function<void(const Address&)> on_address_replaced_;
   std::atomic<bool> is_single_host_{false};
   std::atomic<uint64_t> power_losses_{0};
+  std::atomic<bool> has_retired_groups_ = false;
   mutable absl::Mutex mu_;
   std::string rack_ ABSL_GUARDED_BY(mu_);
   uint32_t cluster_version_ ABSL_GUARDED_BY(mu_) = 0;

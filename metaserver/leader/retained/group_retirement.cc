@@ -8,6 +8,7 @@
 #include "metaserver/machine/layers/file_layers.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/trash_rows.h"
+#include "metaserver/machine/snapshots/past_view.h"
 #include "metaserver/runtime/file_groups.h"
 #include "metaserver/runtime/outcome.h"
 #include "namespace/pools.h"
@@ -63,10 +64,15 @@ Status CheckPoolIsUnused(const ReadView& view, PoolId pool,
   RETURN_IF_ERROR(
       VisitAllInodes(view, is_wanted, [&](const v1::InodeRecord& inode, const LayerUser& holder) {
         const v1::FilePlacement& placement = inode.file().placement();
-        for (const uint32_t named :
-             {inode.file().layout().pool(), placement.writes().pool(), placement.later_pool(),
-              inode.layout_policy().pool(), inode.layout_policy().later_pool()}) {
-          if (named == pool.value) user = holder;
+        const auto names = [&](std::initializer_list<uint32_t> pools) {
+          return std::ranges::count(pools, pool.value) > 0;
+        };
+        // After a restore, a move would recreate a later pool, but a write needs the same groups.
+        const bool is_live = holder.kind == LayerUser::Kind::kFile;
+        if (names({inode.file().layout().pool(), placement.writes().pool(),
+                   inode.layout_policy().pool()}) ||
+            (is_live && names({placement.later_pool(), inode.layout_policy().later_pool()}))) {
+          user = holder;
         }
         return !user;
       }));
@@ -80,7 +86,7 @@ Status CheckPoolIsUnused(const ReadView& view, PoolId pool,
   };
   RETURN_IF_ERROR(ScanRows<v1::LayerRecord>(view, schema::kLayerPrefix, look));
   if (!user) return OkStatus();
-  const std::string path = PathOfHolder(view, *user);
+  const std::string path = PathOfHolder(PastView(view), *user);
   return Status::Error(ErrorCode::kNotEmpty, "pool {} is used by {}", pool,
                        path.empty() ? "/" : path);
 }

@@ -195,6 +195,10 @@ def lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained():
         c.cairn("scrub", "start", "--wait", check=False)
         assert {path: sha256(path) for path in damaged} == damaged
 
+        parts[0].unlink()  # The chunkserver still has it open.
+        c.cairn("scrub", "start", "--wait", check=False)
+        assert sha256(parts[0]) == damaged[parts[0]]
+
         c.cairn("server", "drain", server_id(c, 7), "--wait", timeout=300)
         wait_until(lambda: not c.chunk_files(7), 60, "the drained disk to be empty")
         c.cairn("scrub", "start", "--wait")  # The disks have yet to learn where the parts are now.
@@ -224,6 +228,7 @@ def overwriting_a_lost_chunk_repairs_the_file():
             assert c.cairn("scrub", "start", "--wait", check=False).returncode == 7
             wait_until(lambda c=c: "/cold/file" in c.cairn("health", check=False).stdout, 30,
                        "health to name the file")
+            assert re.findall(r" chunk (\d+) ", c.cairn("health", check=False).stdout) == ["5"]
             if layout:
                 c.cairn("layout", "set", cold, *layout)
                 c.cairn("layout", "apply", cold)
@@ -237,7 +242,7 @@ def overwriting_a_lost_chunk_repairs_the_file():
 
 
 def a_pool_is_emptied_and_removed_although_it_had_small_files():
-    with cluster(meta=1, chunkservers=3) as c:
+    with cluster(meta=1, chunkservers=3, mounts=2) as c:
         old = c.mount / "old"
         old.mkdir()
         c.cairn("layout", "set", old, "--copies", 1)
@@ -245,9 +250,19 @@ def a_pool_is_emptied_and_removed_although_it_had_small_files():
         digests = {old / name: write(old / name, size) for name, size in sizes.items()}
         (pool,) = (each["pool"]["id"] for each in answer(c, "layout", "status")["pools"]
                    if each["pool"]["copies"] == 1)
-        apply(c, old, "--copies", 3)
-        wait_until(lambda: c.cairn("pool", "rm", pool, check=False).returncode == 0, 30,
-                   "the disks to report that the pool is empty")
+        with (open(c.mounts[1] / "old/large", "rb", buffering=0) as reader,
+              open(old / "unsynced", "wb", buffering=0) as writer):
+            expected = reader.readall()
+            writer.write(expected)
+            (old / "closed").write_bytes(expected)
+            apply(c, old, "--copies", 3)
+            wait_until(lambda: c.cairn("pool", "rm", pool, check=False).returncode == 0, 30,
+                       "the disks to report that the pool is empty")
+            os.fsync(writer)
+            os.posix_fadvise(reader.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            assert os.pread(reader.fileno(), len(expected), 0) == expected
+        user("sync", c.mount)
+        assert uncached(old / "unsynced") == uncached(old / "closed") == digests[old / "large"]
         assert_digests(digests)
         backup_test.write_at(old / "inline", 100, os.urandom(MIB))
         assert len(where(c, old / "inline")["chunks"][0]["members"]) == 3
