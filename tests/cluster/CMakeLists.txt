@@ -276,9 +276,16 @@ cairn_cluster_test(transient_shortage full 3)
 
 # storage/
 cairn_cluster_test(ailing full 1)
+cairn_cluster_test(coded_hosts full 2 SCALES)
+cairn_cluster_test(coding_cost_speed nightly ALONE SCRIPT coding_cost CASES
+  an_overwrite_takes_at_most_twice_its_time_under_a_snapshot
+  coding_takes_no_more_cpu_time_than_writing)
+cairn_cluster_test(coding_cost full 1 SCALES)
 cairn_cluster_test(disks full 2)
 cairn_cluster_test(file_systems full 3)
 cairn_cluster_test(full full 3 SCALES)
+cairn_cluster_test(interrupted_moves full 1 SCALES)
+cairn_cluster_test(moving_files full ALONE SCALES)
 cairn_cluster_test(near_full_quick ci 2 SCRIPT near_full CASES
   a_full_metaserver_disk_drops_no_accepted_write
   refused_bytes_are_not_read_back_from_the_page_cache)

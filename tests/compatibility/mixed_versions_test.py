@@ -6,6 +6,7 @@
 
 import concurrent.futures
 import contextlib
+import hashlib
 import json
 import os
 import shutil
@@ -19,6 +20,7 @@ from quota_race import PIECE, race
 from sample_features import assert_features_whole, assert_features_work
 from sample_tree import assert_tree, describe, make_tree, pattern, write
 from snapshots.snapshot_test import read_anew, take
+from storage.erasure_coding_test import apply, coded_directory, is_coded, uncached, write_odd_files
 
 RELEASE = next(release for release in RELEASES if release.name == sys.argv[1])
 OLD_VERSION = version_of(RELEASE)
@@ -307,6 +309,47 @@ def an_old_mount_never_misreads_a_journal():
         assert (old / "b-journal").read_bytes() == data
 
 
+def an_old_mount_reads_and_overwrites_coded_files():
+    def assert_contents():
+        for mount in (old, new):
+            for name, model in models.items():
+                assert uncached(mount / "cold" / name) == hashlib.sha256(model).hexdigest(), name
+
+    with mixed_cluster() as cluster:
+        cluster.write_files()
+        for server in SERVERS:
+            cluster.start(*server)
+        cluster.found()
+        cluster.wait_full()
+        new = cluster.mount_with(NEW)
+        cold = coded_directory(cluster)
+        models = {path.name: bytearray(path.read_bytes()) for path in write_odd_files(cold)}
+        apply(cluster, cold)
+        assert all(is_coded(cluster, cold / name) for name in models)
+        old = cluster.mount_with(old_programs(RELEASE))
+        assert_contents()
+
+        for name, model in models.items():
+            with open(old / "cold" / name, "r+b", buffering=0) as file:
+                # Within a block, across two chunks, and at the end.
+                for at, size in ((5000, 100), ((4 << 20) - 70_000, 300_000), (len(model), 5000)):
+                    model[at:at + size] = data = os.urandom(size)
+                    os.pwrite(file.fileno(), data, at)
+                os.fsync(file)
+        for size in (3_000_001, 6_000_000):
+            os.truncate(old / "cold/cut", size)
+            models["cut"] = models["cut"][:size].ljust(size, b"\0")
+        assert_contents()
+        refused = cluster.cairn("layout", "apply", cold, "--less-safe", check=False)
+        assert refused.returncode != 0 and "0.3 or older" in refused.stderr, refused
+
+        run("umount", old)
+        apply(cluster, cold)
+        old = cluster.mount_with(old_programs(RELEASE))
+        assert_contents()
+        cluster.cairn("fsck")
+
+
 if __name__ == "__main__":
     if not can_be_built(RELEASE):
         print(f"skipped: release {RELEASE.name} does not compile on this system")
@@ -323,4 +366,5 @@ if __name__ == "__main__":
         cases.append(an_old_mount_passes_a_quota_by_at_most_its_buffer)
     else:
         cases.append(stored_features_work_through_a_mount_of_one_release_and_a_leader_of_the_other)
+        cases.append(an_old_mount_reads_and_overwrites_coded_files)
     main(*cases)

@@ -19,6 +19,7 @@ from harness import binaries, cluster, main, run, wait_until
 from http_pages import get_json, origins
 from monitoring.monitoring_test import MEBIBYTE, store
 from python_module import cairn
+from storage.erasure_coding_test import apply, coded_directory
 
 PAGES = ["Overview", "Copies", "Topology", "Usage", "Queues", "Metaservers", "Mounts", "Events"]
 MARKUP = "<img src=x onerror=alert(1)><b>&amp;"
@@ -247,6 +248,59 @@ def the_page_shows_the_age_of_each_backup():
         picture(page, "mirrors")
 
 
+def the_page_shows_pools_and_their_moves():
+    def rows():
+        return page.do("evaluate", """[...document.querySelectorAll('#pools tbody tr')].map(
+            (row) => [...row.cells].slice(0, 5).map((cell) => cell.textContent.trim()))""")
+
+    def wait_for_rows(*wanted):
+        try:
+            wait_until(lambda: rows() == list(wanted), 60, f"the rows {wanted}")
+        except AssertionError:
+            print(rows())
+            raise
+
+    with cluster(meta=1, chunkservers=6) as made, open_page() as page:
+        made.cairn("repair", "grace", "1h")
+        cold = coded_directory(made, chunk_size="16M")
+        store(made.mount / "warm", 4 * MEBIBYTE)
+        for name in ("first", "second"):
+            store(cold / name, 8 * MEBIBYTE)
+        page.do("open", origins(made)["meta1"])
+        page.go("Copies")
+        page.wait_for("#moves-waiting", "16.0 MiB")
+        assert page.text("#moves-waiting + .note") == "2 files"
+        assert page.text("#saved-bytes") == page.text("#moves-due") == "0 B"
+        wait_for_rows(["1", "3 copies", "0 hosts, 2 disks", "20.0 MiB", "60.0 MiB"],
+                      ["2", "4+2", "0 hosts, 2 disks", "0 B", "0 B"])
+
+        made.cairn("layout", "pause")
+        made.cairn("layout", "apply", cold, "--less-safe")
+        page.wait_for("#moves-due", "16.0 MiB")
+        page.wait_for("#pools", "cairn layout resume")
+        assert page.text("#moves-due + .note") == "2 files" and page.text("#moves-waiting") == "0 B"
+        picture(page, "pools-paused")
+
+        made.cairn("layout", "resume")
+        apply(made, cold)
+        wait_for_rows(["1", "3 copies", "0 hosts, 2 disks", "4.0 MiB", "12.0 MiB"],
+                      ["2", "4+2", "0 hosts, 2 disks", "16.0 MiB", "24.0 MiB"])
+        page.wait_for("#saved-bytes", "24.0 MiB")
+        wait_until(lambda: page.text("#moves-due") == "0 B", 30, "the backlog to end")
+        assert "paused" not in page.text("#pools")
+        picture(page, "pools")
+
+        made.kill("chunk", 1)
+        wait_until(lambda: [row[2] for row in rows()] == ["0 hosts, 1 disk"] * 2, 60,
+                   "both pools to survive one disk less")
+        for number in (2, 3):
+            made.kill("chunk", number)
+        wait_until(lambda: "unreadable" in rows()[1][2], 60, "the coded pool to be unreadable")
+        page.do("resize", 390, 800)
+        picture(page, "phone-pools")
+        assert not cut_off(page) and page.do("errors") == []
+
+
 def the_page_shows_what_the_trash_holds():
     with cluster(meta=1) as made, open_page() as page:
         store(made.mount / "file", MEBIBYTE)
@@ -448,6 +502,7 @@ if __name__ == "__main__":
          a_slow_poll_keeps_the_problem_list,
          a_queue_shows_its_depth_and_age_and_its_name_as_text,
          the_room_for_files_is_that_of_df,
+         the_page_shows_pools_and_their_moves,
          the_page_shows_what_the_trash_holds,
          the_page_shows_the_age_of_each_backup,
          a_server_that_returns_with_its_data_makes_no_peak_in_the_graph,
