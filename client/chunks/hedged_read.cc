@@ -33,10 +33,13 @@ HedgedRead::HedgedRead(ChannelPool& channels, std::shared_ptr<ReadBalancer> bala
     : balancer_(std::move(balancer)),
       request_(std::move(request)),
       timeout_(timeout),
-      deadline_(deadline) {
-  const Traffic traffic = TrafficOf(request_.length());
+      deadline_(deadline),
+      is_coded_(std::ranges::any_of(copies, &Copy::decodes)) {
   attempts_.reserve(copies.size());
   for (const Copy& copy : copies) {
+    // A second request for a cell must not queue behind the readahead of the disk that decodes it.
+    const bool is_urgent = is_coded_ && !attempts_.empty();
+    const Traffic traffic = is_urgent ? Traffic::kSmall : TrafficOf(request_.length());
     attempts_.push_back({copy, channels.Get(copy.route.address, copy.route.server, traffic)});
   }
 }
@@ -113,7 +116,9 @@ const v1::ReadChunkRequest& HedgedRead::RequestFor(const Copy& copy) {
 Duration HedgedRead::Patience() const {
   Duration longest{0};
   for (const Attempt& attempt : attempts_) {
-    if (attempt.is_pending()) longest = std::max(longest, balancer_->Patience(attempt.call));
+    if (!attempt.is_pending()) continue;
+    longest = std::max(longest, is_coded_ ? balancer_->PatienceForCell(attempt.call)
+                                          : balancer_->Patience(attempt.call));
   }
   return longest;
 }

@@ -66,6 +66,7 @@ class HedgedRead : public std::enable_shared_from_this<HedgedRead> {
   const v1::ReadChunkRequest request_;
   const Duration timeout_;
   const Deadline deadline_;
+  const bool is_coded_;
 
   mutable absl::Mutex mu_;
   std::vector<Attempt> attempts_ ABSL_GUARDED_BY(mu_);

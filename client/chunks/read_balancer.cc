@@ -162,6 +162,14 @@ Duration ReadBalancer::Patience(const Call& call) const {
   return std::max(since + std::max(usual, kMinPatience) - clock_.Now(), Duration::zero());
 }
 
+Duration ReadBalancer::PatienceForCell(const Call& call) const {
+  if (!IsBulkRead(call.length)) return Patience(call);
+  absl::MutexLock lock(&mu_);
+  const BootTime since = disks_.at(call.server).queues[1].progress;
+  const Duration usual = 3 * time_per_mib_ * bulk_disks_ * call.length / kMibBytes;
+  return std::max(since + std::max(usual, kMinPatience) - clock_.Now(), Duration::zero());
+}
+
 void ReadBalancer::NoteOvertaken(const Call& call) {
   absl::MutexLock lock(&mu_);
   Disk& disk = disks_[call.server];

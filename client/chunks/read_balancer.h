@@ -74,6 +74,9 @@ class ReadBalancer {
   // Returns for how long the call may go on before it is late, which is zero if it is. The answer
   // changes with the other calls.
   Duration Patience(const Call& call) const;
+  // The same for a read of one cell of a coded chunk, which may be decoded before it counts as
+  // late. Every stripe needs that disk, so the reader cannot go on without it.
+  Duration PatienceForCell(const Call& call) const;
   // The call was late, and another copy has answered first.
   void NoteOvertaken(const Call& call);
 

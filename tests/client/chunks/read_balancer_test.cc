@@ -120,6 +120,16 @@ TEST_F(ReadBalancerTest, AReadIsNotLateWhileOtherDisksKeepTheLinkBusy) {
   EXPECT_EQ(balancer_.Patience(stuck), Duration::zero());
 }
 
+TEST_F(ReadBalancerTest, ACellIsDecodedBeforeItsDiskCountsAsLate) {
+  Answer(Mib(0), Ms(40), 60);
+  const ReadBalancer::Call stuck = balancer_.Begin(copies_[0], {Mib(0).chunk, 0, 256U << 10});
+  for (uint32_t number = 1; number < 30; ++number) balancer_.Begin(copies_[1], Mib(number));
+  EXPECT_GT(balancer_.PatienceForCell(stuck), Duration::zero());
+  clock_.Advance(Ms(100));
+  EXPECT_EQ(balancer_.PatienceForCell(stuck), Duration::zero());
+  EXPECT_GT(balancer_.Patience(stuck), Duration::zero());
+}
+
 TEST_F(ReadBalancerTest, WhereAllDisksAreSlowASlowAnswerIsNotLate) {
   Answer(Small(), Ms(300), 30);
   EXPECT_GT(balancer_.Patience(balancer_.Begin(copies_[1], Small())), Ms(900));
