@@ -29,6 +29,7 @@ void FileState::OnOpenForMapping() {
 }
 
 void FileState::OnFilled(ByteRange bytes) {
+  pages_->OnFilled();
   stale_.OnFilled(lapses().Latest(), bytes);
   inherited_.OnFilled(kSessionLapse, bytes);
 }

@@ -684,7 +684,7 @@ EventListener::Handlers Mount::EventHandlers() {
   handlers.recalled = [this](const v1::Recall& recall) { recalls_.Handle(recall); };
   handlers.locks_decided = [this](const std::vector<uint64_t>& waits) { locks_.OnDecided(waits); };
   handlers.missed_recalls = [this] {
-    for (const FileStatePtr& file : files_.All()) kernel_.OnPagesWithoutLease(file->pages());
+    for (const FileStatePtr& file : files_.All()) kernel_.OnMissedRecall(file->pages());
   };
   handlers.is_in_use = [this](InodeId inode) {
     const FileStatePtr file = files_.Find(inode);

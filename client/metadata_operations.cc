@@ -125,8 +125,9 @@ Entry MetadataOperations::ToCacheableEntry(v1::EntryResponse response) const {
   const FileWriter::Reconciled shown = Reconcile(response);
   const v1::Attributes& attributes = response.attributes();
   const InodeId inode(attributes.inode());
-  if (const FileStatePtr file = FindInUse(inode)) {
-    mount_.kernel.BeforeReportingSize(*file->pages(), [&] { return file->writer().Size(); });
+  if (const FileStatePtr file = mount_.files.Find(inode); file && file->writer().HasHandles()) {
+    mount_.kernel.BeforeReportingSize(
+        *file->pages(), [&] { return file->writer().Size(); }, mount_.cache.IsRenewed());
   }
   Entry entry = EntryOf(attributes, BlocksOf(shown));
   if (shown.stable && KernelInvalidator::IsCacheable(attributes)) {

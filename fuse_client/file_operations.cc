@@ -107,6 +107,18 @@ Status AdmitPages(fuse_req_t request, size_t size, off_t offset, const fuse_file
                                                 may_be_fault);
 }
 
+// The kernel takes the first short reply for the end of the file, and ignores those to the requests
+// beside it. If it has missed a truncation, it would show zeros up to there. So its read-ahead must
+// not succeed beyond the end.
+bool ReadsAheadBeyondEnd(fuse_req_t request, const MountedFileSystem::FileRange& range, size_t size,
+                         const fuse_file_info* file) {
+  const bool is_read_ahead =
+      (file->flags & O_DIRECT) == 0 && std::cmp_greater(size, ::getpagesize());
+  if (!is_read_ahead || range.offset == 0) return false;
+  const auto before = FileSystemOf(request).Read(range.file, range.offset - 1, 1);
+  return before.has_value() && before->empty();
+}
+
 void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_file_info* file) {
   NoteRead(request, inode, file);
   if (const Status admitted = AdmitPages(request, size, offset, file); !admitted.ok())
@@ -114,6 +126,10 @@ void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_
   const MountedFileSystem::FileRange range{FileOf(file), static_cast<uint64_t>(offset), size};
   Result<std::vector<Payload>> slices = FileSystemOf(request).Read(range.file, range.offset, size);
   if (!slices.has_value()) return ReplyStatus(request, slices.error());
+  if (slices->empty() && ReadsAheadBeyondEnd(request, range, size, file)) {
+    fuse_reply_err(request, ENODATA);
+    return;
+  }
   ScopesOf(request).OnRead(CallingActor(), InodeOf(inode), range);
   std::vector<iovec> pieces;
   pieces.reserve(slices->size());

@@ -138,7 +138,13 @@ bool KernelInvalidator::TrackAttributes(InodeId inode) {
   return true;
 }
 
+// A second invalidation would only void the reply that tells the kernel what has changed.
 void KernelInvalidator::OnLeaseLost(InodeId inode) {
+  {
+    absl::MutexLock lock(&mu_);
+    tracked_.erase(inode);
+    tracked_before_.erase(inode);
+  }
   RevokeNames(inode);
   DropAttributes(inode);
 }
@@ -266,6 +272,10 @@ void KernelInvalidator::OnPagesWithoutLease(const KernelPagesPtr& pages) {
   });
 }
 
+void KernelInvalidator::OnMissedRecall(const KernelPagesPtr& pages) {
+  if (pages->may_have_pages_) OnPagesWithoutLease(pages);
+}
+
 // The far pages go first. Otherwise the kernel would trail the program, writing what that dirties.
 void KernelInvalidator::OnQuotaFull(const KernelPagesPtr& pages, uint64_t offset,
                                     const std::function<void()>& done) {
@@ -297,14 +307,15 @@ void KernelInvalidator::OnWritten(const KernelPagesPtr& pages, uint64_t size_byt
   OnPagesWithoutLease(pages);
 }
 
-void KernelInvalidator::BeforeReportingSize(KernelPages& pages,
-                                            absl::FunctionRef<uint64_t()> size) {
+void KernelInvalidator::BeforeReportingSize(KernelPages& pages, absl::FunctionRef<uint64_t()> size,
+                                            bool gets_recalls) {
   uint64_t resizes = 0;
   {
     absl::MutexLock lock(&pages.mu_);
     resizes = pages.resizes_;
     if (std::exchange(pages.has_new_rights_, false) || pages.resizes_told_ == resizes) return;
     ++pages.raising_;
+    if (!gets_recalls && pages.may_have_pages_) ++pages.requested_;
   }
   DropStalePages(pages);  // The page at the old end would show zeros where the file has grown.
   if (const uint64_t end = size(); end > 0) {
@@ -350,6 +361,7 @@ void KernelInvalidator::DropStalePages(KernelPages& pages) {
     absl::MutexLock lock(&pages.mu_);
     requested = pages.requested_;
     if (pages.done_ == requested) return;
+    pages.may_have_pages_ = false;
   }
   {
     absl::ReaderMutexLock lock(&kernel_mu_);

@@ -2,6 +2,7 @@
 // events, and only this class calls KernelCache.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -28,6 +29,8 @@ class KernelPages : public std::enable_shared_from_this<KernelPages> {
   bool OnOpen(uint64_t version);
   // The file is opened for reading and writing. Only then can programs store into its pages.
   void OnOpenForMapping();
+  // A read or a write may leave pages in the kernel.
+  void OnFilled() { may_have_pages_ = true; }
   // A change of this mount made `version`. The pages stay valid if no other change came between.
   void OnOwnChange(uint64_t version);
   // Another mount has changed the size, which the kernel does not know yet.
@@ -62,6 +65,7 @@ class KernelPages : public std::enable_shared_from_this<KernelPages> {
   std::vector<ByteRange> Locked() const;
 
   const InodeId inode_;
+  std::atomic<bool> may_have_pages_ = true;  // False from a drop of all pages until the next fill.
   mutable absl::Mutex mu_;
   uint64_t version_ ABSL_GUARDED_BY(mu_) = 0;
   // The pages are stale while fewer invalidations are done than were requested.
@@ -115,6 +119,9 @@ class KernelInvalidator {
   bool OnRecall(const KernelPagesPtr& pages, const std::function<uint64_t()>& write_count);
   // The pages are under no lease, so nobody will recall them. They are dropped in the background.
   void OnPagesWithoutLease(const KernelPagesPtr& pages);
+  // The same for pages that another mount may have changed without a recall. If there are none,
+  // nothing is invalidated, because that would void the reply to a getattr that is waiting.
+  void OnMissedRecall(const KernelPagesPtr& pages);
   // A mapping is filling holes from `offset` on. Drops the pages in the background, and runs
   // `done`.
   void OnQuotaFull(const KernelPagesPtr& pages, uint64_t offset, const std::function<void()>& done);
@@ -127,9 +134,10 @@ class KernelInvalidator {
   // Every read(2) of cached pages asks for invalidated attributes first, so it waits here.
   void BeforeGetAttributes(KernelPages& pages) { DropStalePages(pages); }
   // The reply to a lookup or getattr is about to be sent. If another mount has resized the file,
-  // this raises the kernel's size first, because the kernel may discard the reply. Call it only
-  // while recalls arrive: a raised size does not make the kernel drop its pages, as a reply would.
-  void BeforeReportingSize(KernelPages& pages, absl::FunctionRef<uint64_t()> size);
+  // this raises the kernel's size first, because the kernel may discard the reply. A raised size
+  // does not make it drop its pages, as a reply would, so they go here unless recalls arrive.
+  void BeforeReportingSize(KernelPages& pages, absl::FunctionRef<uint64_t()> size,
+                           bool gets_recalls = true);
   // Bytes [begin, end) look like a hole, but programs may have stored into them through mmap(2).
   void BeforeReportingHole(KernelPages& pages, uint64_t begin, uint64_t end);
   // The files are about to be synced. Returns false if some changed pages may not have arrived by

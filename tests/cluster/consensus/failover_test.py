@@ -4,6 +4,7 @@
   failover_test.py CASE...         some
 """
 
+import concurrent.futures
 import contextlib
 import errno
 import os
@@ -193,8 +194,41 @@ def a_leader_that_slept_ten_seconds_tells_nothing_old():
         c.meta_hash()
 
 
+def calls_that_wait_for_an_election_see_the_size_from_another_mount():
+    def read_all(file):
+        return os.pread(file.fileno(), 20 << 20, 0)
+
+    def find_end(file):
+        return os.lseek(file.fileno(), 0, os.SEEK_END)
+
+    large, small = os.urandom(5_300_000), os.urandom(1 << 20)
+    cases = [(before, after, ask) for before, after in ((large, small), (small, large))
+             for ask in (read_all, find_end)] * 3
+    with cluster(**SMALL, mounts=2) as c:
+        for _ in range(3):
+            with contextlib.ExitStack() as stack:
+                files = []
+                for number, (before, after, _) in enumerate(cases):
+                    (c.mount / str(number)).write_bytes(before)
+                    files.append(stack.enter_context(open(c.mounts[1] / str(number), "rb")))
+                    assert read_all(files[-1]) == before
+                    with open(c.mount / str(number), "wb") as file:
+                        file.write(after)
+                        os.fsync(file)
+                leader = c.leader()
+                c.kill("meta", leader)
+                threads = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(cases)))
+                answers = threads.map(lambda case, file: case[2](file), cases, files)
+                for (_, after, ask), answer in zip(cases, answers):
+                    size = answer if ask is find_end else len(answer)
+                    assert answer in (after, len(after)), f"{ask.__name__}: {size} for {len(after)}"
+            c.start("meta", leader)
+            wait_whole(c)
+
+
 if __name__ == "__main__":
     main(a_create_loop_goes_on_when_the_leader_dies, ten_leaders_die_and_nobody_sees_an_error,
          a_handover_is_hardly_noticed, a_leader_that_is_stopped_in_order_hands_over,
          one_of_three_waits_says_why_and_resumes_by_itself,
-         a_leader_that_slept_ten_seconds_tells_nothing_old)
+         a_leader_that_slept_ten_seconds_tells_nothing_old,
+         calls_that_wait_for_an_election_see_the_size_from_another_mount)
