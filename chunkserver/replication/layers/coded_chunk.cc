@@ -167,7 +167,9 @@ Result<ChunkManifestPtr> CodedChunk::FindManifest(Duration patience, Losses& los
     found += Accept(part, replies[part], losses) ? 1 : 0;
   }
   if (found == code().data_parts) return AssembleManifest(replies);
-  if (found == 0 && !losses.has_corruption && losses.absent > code().parity_parts) return nullptr;
+  if (found > 0 || losses.has_corruption) return Fail(Explain(losses));
+  bad_parts_.clear();  // Nothing shows that the layer has the chunk, so no part counts as missing.
+  if (losses.absent > code().parity_parts) return nullptr;
   return Fail(Explain(losses));
 }
 
@@ -177,7 +179,6 @@ Result<ChunkManifestPtr> CodedChunk::FetchManifest() {
   if (!manifest && losses.lasting <= code().parity_parts && purpose_ == Purpose::kRead) {
     manifest = FindManifest(kLongLayerPatience, losses = {});
   }
-  if (manifest && *manifest == nullptr) bad_parts_.clear();
   ReportBadParts();
   return manifest;
 }
