@@ -19,7 +19,7 @@ from .workloads import Bench, Row
 SERVER_COUNT = DATA_PARTS + PARITY_PARTS + 1  # Ceph rebuilds a part only on a host without one.
 VICTIM = f"s{SERVER_COUNT}"
 FILE_MIB = 256  # Each client has one such file.
-LOAD_FILES, LOAD_FILE_MIB = 16, 64
+LOAD_FILES, LOAD_FILE_MIB = 48, 64
 FREEZE_SECONDS = 30
 FAST = 100  # Links with so many times their speed are no limit.
 
@@ -154,7 +154,7 @@ def draining(target: CodedTarget, bench: Bench) -> Iterator[Row]:
     before = payload_bytes(counter)
     seconds = timed(target.drain, VICTIM)
     received = payload_bytes(counter) - before
-    kill_victim(target)
+    target.rack.processes[VICTIM].kill()
     verify(target, CLIENTS, mib)
     yield Row(f"draining {CODE}: MiB/s", held / MIB / seconds, bench.links())
     yield Row(f"draining {CODE}: servers receive, bytes per 100 moved", 100 * received / held)
