@@ -110,28 +110,43 @@ def cpu_seconds(c):
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
+def measure_cpu(c, path, mebibytes, code):
+    """Returns the CPU time for writing the file, and that for `code` without the idling."""
+    at_start = cpu_seconds(c)
+    with open(path, "wb") as file:
+        for _ in range(mebibytes):
+            file.write(os.urandom(MIB))
+        os.fsync(file)
+    written, began = cpu_seconds(c), time.monotonic()
+    code()
+    coded, seconds = cpu_seconds(c), time.monotonic() - began
+    time.sleep(seconds)  # The move waits for eras, and an idle cluster takes CPU time too.
+    assert is_coded(c, path)
+    return written - at_start, coded - written - (cpu_seconds(c) - coded)
+
+
 def coding_takes_no_more_cpu_time_than_writing():
+    """`layout apply` also reads and compares all replicas, so its time is only printed."""
+    def code_when_idle():
+        c.cairn("layout", "resume")
+        wait_until(lambda: not any(path.name.startswith("00000") for path in c.chunk_files(1)), 300,
+                   "the last replica to be removed")
+
     mebibytes = scaled(128, 1024)
     with cluster(meta=1, chunkservers=3) as c:
+        idle = coded_directory(c, "idle", after="1s", chunk_size="16M")
         cold = coded_directory(c, chunk_size="16M")
         write(cold / "first", MIB)  # It creates the groups of both pools.
         apply(c, cold)
-        at_start = cpu_seconds(c)
-        with open(cold / "file", "wb") as file:
-            for _ in range(mebibytes):
-                file.write(os.urandom(MIB))
-            os.fsync(file)
-        written, began = cpu_seconds(c), time.monotonic()
-        apply(c, cold)
-        coded, seconds = cpu_seconds(c), time.monotonic() - began
-        time.sleep(seconds)  # The move waits for eras, and an idle cluster takes CPU time too.
-        writing, idle = written - at_start, cpu_seconds(c) - coded
-        coding = coded - written - idle
-        print(f"CPU time for {mebibytes} MiB: {writing:.2f} s to write three copies, "
-              f"{coding:.2f} s to code them (without {idle:.2f} s for {seconds:.0f} s of idling), "
-              f"ratio {coding / writing:.2f}")
-        assert is_coded(c, cold / "file")
-        assert coding <= writing
+        ratios = []
+        for number in range(3):
+            c.cairn("layout", "pause")
+            writing, coding = measure_cpu(c, idle / str(number), mebibytes, code_when_idle)
+            print(f"CPU time for {mebibytes} MiB: {writing:.2f} s to write, {coding:.2f} s to code")
+            ratios.append(coding / writing)
+        writing, coding = measure_cpu(c, cold / "file", mebibytes, lambda: apply(c, cold))
+        print(f"with layout apply: {writing:.2f} s to write, {coding:.2f} s to code")
+        assert statistics.median(ratios) <= 1
 
 
 def begin_era(c, name):
