@@ -67,6 +67,16 @@ Status CheckCloneable(const ReadView& view, const v1::InodeRecord& source,
   }
   v1::TokenClaims layers;
   RETURN_IF_ERROR(DescribeLayers(view, from, source.file(), layers));
+  // Data that has moved must not end up less safe, or on other disks, than the target's own would.
+  const auto is_elsewhere = [&](const v1::BaseLayer& base) {
+    const uint32_t pool = base.place().pool();
+    return base.has_place() && pool != WritePlaceOf(target.file()).pool() &&
+           pool != target.file().placement().later_pool();
+  };
+  if (std::ranges::any_of(layers.bases(), is_elsewhere) ||
+      source.file().placement().later_pool() != target.file().placement().later_pool()) {
+    return MustBeCopied("the files have different codes or later pools");
+  }
   const int count = layers.bases_size() + (layers.has_top() && layers.top() == 0 ? 0 : 1);
   return count > kMostLayersToClone ? MustBeCopied("the source has too many layers") : OkStatus();
 }

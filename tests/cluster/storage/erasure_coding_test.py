@@ -343,6 +343,17 @@ def data_that_another_tree_keeps_stays_safe():
         assert copies == {"own": 1, "moved": 3, "clone": 3, "unchanged": 3}
 
 
+def cp_shares_coded_data_only_within_the_same_layout():
+    with cluster(meta=1, chunkservers=3) as c:
+        cold = coded_directory(c)
+        digest = write(cold / "file", 20 * MIB)
+        apply(c, cold)
+        for target in (cold / "copy", c.mount / "copy"):
+            run("cp", cold / "file", target)
+            assert uncached(target) == digest
+        assert is_coded(c, cold / "copy") and not is_coded(c, c.mount / "copy")
+
+
 def idle_files_move_by_themselves_unless_paused():
     with cluster(meta=1, chunkservers=3) as c:
         cold = coded_directory(c, after="1s")
@@ -446,7 +457,7 @@ if __name__ == "__main__":
          overwriting_a_lost_chunk_repairs_the_file,
          a_pool_is_emptied_and_removed_although_it_had_small_files,
          files_in_use_move_between_copies_and_parts, idle_files_move_by_themselves_unless_paused,
-         data_that_another_tree_keeps_stays_safe,
+         data_that_another_tree_keeps_stays_safe, cp_shares_coded_data_only_within_the_same_layout,
          six_disks_of_one_gibibyte_take_three_as_many_files,
          six_disks_of_one_gibibyte_take_three_as_one_file,
          a_backup_from_before_the_pool_and_two_moves_is_restored,
