@@ -15,6 +15,7 @@ else()
   cairn_soak(team_quick ci 2 3 --seed 1 --faults restart power_cut full_disk replacement crash)
   cairn_soak(team full 20 3)
   cairn_soak(team_nightly nightly 60 3)
+  cairn_soak(team_moving nightly 60 3 --keep-moving)
   cairn_soak(team_failover nightly 10 4 --failover)
   cairn_soak(team_undo nightly 15 4 --busy undo undo_beside_database)
   cairn_soak(team_jobs nightly 6 4 --workloads render_farm unsynced_scratch --busy render_farm

@@ -25,8 +25,10 @@ class Faults:
     NAMES = ("restart", "power_cut", "full_disk", "replacement", "crash", "blackout", "partition",
              "freeze", "slow_link", "long_outage", "pool_change", "relayout")
 
-    def __init__(self, cluster: TeamCluster, report: Report, seed: int) -> None:
+    def __init__(self, cluster: TeamCluster, report: Report, seed: int,
+                 keeps_moving: bool = False) -> None:
         self._cluster, self._report = cluster, report
+        self._keeps_moving = keeps_moving
         self._random = random.Random(f"{seed} faults")
         self._layouts = itertools.cycle([("--code", "4+2", "--after", "5s"),
                                          ("--code", "off", "--copies", "2"), ("--copies", "3")])
@@ -34,7 +36,10 @@ class Faults:
     def schedule(self, names: list[str]) -> Iterator[Callable[[], None]]:
         """Each fault occurs once before any is repeated. The first round has a fixed order."""
         while names:
-            yield from (getattr(self, name) for name in names)
+            for name in names:
+                if self._keeps_moving and name != "relayout":
+                    yield self.relayout
+                yield getattr(self, name)
             names = self._random.sample(names, len(names))
 
     def restart(self) -> None:
@@ -98,7 +103,7 @@ class Faults:
         cluster = self._cluster
         layout = next(self._layouts)
         self._report.log(f"  to {' '.join(layout)}")
-        for area in (HOME, DATA, PROJECTS):
+        for area in (HOME, DATA, PROJECTS, *([SCRATCH] if self._keeps_moving else [])):
             path = cluster.path(WORKSTATION, area)
             # It skips what is frozen, and directories that go meanwhile.
             cluster.admin("layout", "set", path, "-R", "--less-safe", *layout, check=False)

@@ -39,6 +39,8 @@ def parse_arguments() -> argparse.Namespace:
                         help="these workloads make no pause between their steps")
     parser.add_argument("--faults", nargs="*", choices=Faults.NAMES, default=list(Faults.NAMES),
                         metavar="NAME", help="only these, or none: %(choices)s")
+    parser.add_argument("--keep-moving", action="store_true",
+                        help="move all files to another layout before each fault")
     parser.add_argument("--logs", type=pathlib.Path, metavar="DIRECTORY",
                         help="keep the logs and the sanitizers' reports in a new directory in it")
     parser.add_argument("--keep-going", action="store_true",
@@ -91,7 +93,8 @@ def main() -> int:
         workers = [Worker(load_workload(name)(cluster, arguments.seed), report,
                           0 if name in arguments.busy else pause_factor)
                    for name in dict.fromkeys(arguments.workloads)]
-        faults = Faults(cluster, report, arguments.seed).schedule(arguments.faults)
+        faults = Faults(cluster, report, arguments.seed,
+                        arguments.keep_moving).schedule(arguments.faults)
         try:
             # The sanitizers keep freed memory, and LeakSanitizer has its own check at the exit.
             with second_cluster(cluster) if arguments.failover else contextlib.nullcontext():
