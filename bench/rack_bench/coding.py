@@ -1,6 +1,8 @@
 """Files are coded as 4+2, and read, loaded, rebuilt and drained. Ceph can take part."""
 
+import concurrent.futures
 import itertools
+import random
 import signal
 import threading
 import time
@@ -72,23 +74,35 @@ def payload_bytes(counter: PayloadCounter) -> int:
     return sum(sample.payload_bytes for sample in counter.sample(counter.rack.address).values())
 
 
-def longest_read_with_freeze(target: CodedTarget, mib: int) -> float:
-    """Freezes the victim after an eighth of a file, and kills it if the reading takes too long."""
+def longest_reads(target: CodedTarget, mib: int, freezes: bool) -> list[float]:
+    """Returns the longest read of a client that streams, and of one that reads at random.
+
+    The victim freezes after an eighth of both, and is killed if a read takes too long.
+    """
     victim = target.rack.processes[VICTIM]
-    reads = timed_reads(target.mount("c2") / "coded/c2", mib)
-    list(itertools.islice(reads, mib // 8))
-    victim.send_signal(signal.SIGSTOP)
-    longest = 0.0
-    while True:
-        cap = threading.Timer(FREEZE_SECONDS, victim.kill)
-        cap.start()
-        try:
-            seconds = next(reads, None)
-        finally:
-            cap.cancel()
-        if seconds is None:
-            return longest
-        longest = max(longest, seconds)
+    scattered = random.Random(1).sample(range(0, mib, 2), mib // 2)
+    readers = [timed_reads(target.mount(host) / "coded" / host, numbers)
+               for host, numbers in (("c2", range(mib)), ("c3", scattered))]
+
+    def finish(reads: Iterator[float]) -> float:
+        most = 0.0
+        while True:
+            cap = threading.Timer(FREEZE_SECONDS, victim.kill)
+            cap.start()
+            try:
+                seconds = next(reads, None)
+            finally:
+                cap.cancel()
+            if seconds is None:
+                return most
+            most = max(most, seconds)
+
+    for reads in reversed(readers):  # The stream comes last, so its readahead is still in flight.
+        list(itertools.islice(reads, mib // 8))
+    if freezes:
+        victim.send_signal(signal.SIGSTOP)
+    with concurrent.futures.ThreadPoolExecutor(len(readers)) as threads:
+        return list(threads.map(finish, readers))
 
 
 def reading(target: CodedTarget, bench: Bench) -> Iterator[Row]:
@@ -101,8 +115,9 @@ def reading(target: CodedTarget, bench: Bench) -> Iterator[Row]:
         yield Row(f"{who} three copies, MiB/s", rate, bench.links(len(hosts)))
         yield Row(f"{who} {CODE}, MiB/s", read_rate(target, "coded", hosts, mib), rate)
     target.postpone_rebuilds()
-    yield Row(f"{CODE}, one server frozen: slowest read of 1 MiB, ms",
-              1000 * longest_read_with_freeze(target, mib))
+    for state, freezes in (("no server", False), ("one server", True)):
+        for kind, seconds in zip(("sequential", "random"), longest_reads(target, mib, freezes)):
+            yield Row(f"{CODE}, {state} frozen: slowest {kind} MiB, ms", 1000 * seconds)
     kill_victim(target)
     yield Row(f"{CODE}, one server dead: one client reads, MiB/s",
               read_rate(target, "coded", ["c2"], mib), with_copies[1])

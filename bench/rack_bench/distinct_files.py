@@ -4,7 +4,7 @@ import os
 import pathlib
 import time
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from comparison.processes import Failure
 
@@ -28,12 +28,12 @@ def write(path: pathlib.Path, mib: int) -> None:
         os.fsync(file.fileno())
 
 
-def timed_reads(path: pathlib.Path, mib: int) -> Iterator[float]:
-    """Reads and checks one MiB after another, and yields the seconds that each took."""
+def timed_reads(path: pathlib.Path, numbers: Iterable[int]) -> Iterator[float]:
+    """Reads and checks these MiBs, and yields the seconds that each took."""
     with open(path, "rb") as file:
-        for number in range(mib):
+        for number in numbers:
             began = time.monotonic()
-            data = file.read(MIB)
+            data = os.pread(file.fileno(), MIB, number * MIB)
             seconds = time.monotonic() - began
             if data != content(path, number):
                 raise Failure(f"{path} has wrong bytes in MiB {number}")
@@ -41,5 +41,5 @@ def timed_reads(path: pathlib.Path, mib: int) -> Iterator[float]:
 
 
 def read(path: pathlib.Path, mib: int) -> None:
-    for _ in timed_reads(path, mib):
+    for _ in timed_reads(path, range(mib)):
         pass
