@@ -11,13 +11,12 @@
 namespace cairn {
 namespace {
 
-// Returns 0 if the top layer can stay. Even an empty one leaves a former pool, because the file's
-// first chunk would be written there.
+// Returns 0 if the top layer can stay.
 uint64_t DueTimeOfTop(const v1::InodeRecord& file) {
   const v1::FileMap& map = file.file();
-  if (!map.has_placement() || !map.has_layout() || file.attributes().links() == 0) return 0;
+  if (!map.has_placement() || map.runs().empty() || file.attributes().links() == 0) return 0;
   if (!IsSamePlace(map.layout(), map.placement().writes())) return kMoveAtOnce;
-  return map.runs().empty() || LiesIn(map.layout(), DestinationOf(file)) ? 0 : IdleTimeOf(file);
+  return LiesIn(map.layout(), DestinationOf(file)) ? 0 : IdleTimeOf(file);
 }
 
 }  // namespace
@@ -37,6 +36,12 @@ v1::PoolPlace DestinationOf(const v1::InodeRecord& file) {
   v1::PoolPlace place;
   place.set_pool(map.placement().later_pool());
   return place;
+}
+
+bool IsEmptyInFormerPool(const v1::FileMap& file) {
+  return file.runs().empty() && file.layers().base() == 0 && file.has_layout() &&
+         (!file.has_layers() || file.layers().top() != 0) &&
+         !IsSamePlace(file.layout(), WritePlaceOf(file));
 }
 
 // A user can set the time of modification, but not this one.

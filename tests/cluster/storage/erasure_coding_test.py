@@ -255,6 +255,7 @@ def a_pool_is_emptied_and_removed_although_it_had_small_files():
             expected = reader.readall()
             writer.write(expected)
             (old / "closed").write_bytes(expected)
+            assert len((c.mounts[1] / "old/inline").read_bytes()) == 100
             apply(c, old, "--copies", 3)
             wait_until(lambda: c.cairn("pool", "rm", pool, check=False).returncode == 0, 30,
                        "the disks to report that the pool is empty")
@@ -264,7 +265,9 @@ def a_pool_is_emptied_and_removed_although_it_had_small_files():
         user("sync", c.mount)
         assert uncached(old / "unsynced") == uncached(old / "closed") == digests[old / "large"]
         assert_digests(digests)
-        backup_test.write_at(old / "inline", 100, os.urandom(MIB))
+        backup_test.write_at(old / "inline", 100, b"It is still inline.")
+        backup_test.write_at(old / "inline", 200, os.urandom(MIB))
+        assert sha256(c.mounts[1] / "old/inline") == sha256(old / "inline")
         assert len(where(c, old / "inline")["chunks"][0]["members"]) == 3
 
 

@@ -155,6 +155,7 @@ ErrorCode ModelMoves::Fire(v1::LayerCommand::Kind kind, const MoveTimer& timer, 
   step.set_kind(timer.is_layer ? v1::LayerCommand::LAYER_DUE : kind);
   step.set_id(timer.id.value);
   step.set_cursor(timer.due_ms);
+  step.set_version(world_.disks.era);
   return Run(step, recalls);
 }
 
