@@ -10,7 +10,7 @@ void AddDiskRemoveVerb(CLI::App& disk, Action& chosen) {
   AddClusterOptions(verb, removal->cluster);
   AddDiskArgument(verb, removal->target);
   AddRemovalOptions(verb, *removal);
-  removal->hint = "remove it from chunkserver.toml";
+  removal->hint = "remove it from chunkserver.toml, unless a new disk has its path";
   verb.callback([&chosen, removal] {
     chosen = [removal](const Console& console) { return RemoveDisks(*removal, console); };
   });

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -58,14 +59,13 @@ Holders ListHolders(const ClusterShape& shape, const v1::PlacementGroup& group) 
   return holders;
 }
 
-}  // namespace
-
-std::optional<v1::FaultTolerance> PlanTolerance(const ClusterShape& shape, const v1::Pool& pool) {
+Holders PlanHolders(const ClusterShape& shape, const v1::Pool& pool) {
   Holders disks = ListDisksInService(shape, pool.disk_class());
   Holders holders;
   const auto crowding = [&](const PlacementTarget* disk) {
     const auto is_near = [&](const PlacementTarget* other) { return other->host == disk->host; };
-    return std::pair(std::ranges::count_if(holders, is_near), std::ranges::count(holders, disk));
+    return std::tuple(std::ranges::count_if(holders, is_near), std::ranges::count(holders, disk),
+                      std::ranges::count(holders, disk->rack, &PlacementTarget::rack));
   };
   const size_t count = pool.has_code() ? GeometryOf(pool.code()).parts() : pool.copies();
   while (holders.size() < count && !disks.empty()) {
@@ -73,14 +73,33 @@ std::optional<v1::FaultTolerance> PlanTolerance(const ClusterShape& shape, const
     holders.push_back(*best);
     if (!pool.has_code()) disks.erase(best);
   }
-  return ToleranceOf(holders, pool);
+  return holders;
+}
+
+// What is left of a set that was given up holds no file.
+bool IsOfRetiredSet(const ClusterShape& shape, const v1::PlacementGroup& group) {
+  return group.is_retired() || std::ranges::any_of(SiblingsOf(*shape.pools, *shape.groups, group),
+                                                   &v1::PlacementGroup::is_retired);
+}
+
+}  // namespace
+
+std::optional<v1::FaultTolerance> PlanTolerance(const ClusterShape& shape, const v1::Pool& pool) {
+  return ToleranceOf(PlanHolders(shape, pool), pool);
+}
+
+uint32_t PlanRackTolerance(const ClusterShape& shape, const v1::Pool& pool) {
+  const Holders holders = PlanHolders(shape, pool);
+  const size_t needed = std::max(pool.code().data_parts(), 1U);
+  const auto rack_of = [](const PlacementTarget* disk) { return std::string_view(disk->rack); };
+  return holders.size() < needed ? 0 : CountTolerated(holders, needed, rack_of);
 }
 
 std::map<PoolId, std::optional<v1::FaultTolerance>> MeasureTolerances(const ClusterShape& shape) {
   std::map<PoolId, std::optional<v1::FaultTolerance>> tolerances;
   for (const auto& [id, group] : *shape.groups) {
     const auto pool = shape.pools->find(PoolId(group.pool()));
-    if (pool == shape.pools->end() || group.is_retired()) continue;
+    if (pool == shape.pools->end() || IsOfRetiredSet(shape, group)) continue;
     const std::optional<GroupSet> set = FindSet(pool->second, id);
     if (set && set->first != id) continue;
     const auto own = ToleranceOf(ListHolders(shape, group), pool->second);

@@ -11,6 +11,8 @@ namespace cairn {
 
 // Returns the tolerance of groups that would be created now, or nullopt if the disks are too few.
 std::optional<v1::FaultTolerance> PlanTolerance(const ClusterShape& shape, const v1::Pool& pool);
+// The same in racks. Parts are spread over hosts first, so unequal racks may give 0.
+uint32_t PlanRackTolerance(const ClusterShape& shape, const v1::Pool& pool);
 
 // Returns that of the weakest group or set of each pool, as planned if it has none. It is nullopt
 // for a pool with data that cannot be read.

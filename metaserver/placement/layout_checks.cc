@@ -54,7 +54,8 @@ Status CheckTolerance(const std::string& subject, const CopySpread& before, cons
 // In terms of copies that would survive as much.
 CopySpread SpreadOfPlan(const ClusterShape& shape, const v1::Pool& pool) {
   const v1::FaultTolerance tolerance = PlanTolerance(shape, pool).value_or(v1::FaultTolerance());
-  return {size_t{tolerance.disks()} + 1, size_t{tolerance.hosts()} + 1, 0};
+  return {size_t{tolerance.disks()} + 1, size_t{tolerance.hosts()} + 1,
+          size_t{PlanRackTolerance(shape, pool)} + 1};
 }
 
 Status CheckEnoughDisks(const DiskList& disks, const v1::Pool& pool) {

@@ -199,7 +199,7 @@ bool MovePlan::IsWelcome(const v1::PlacementGroup& group, ServerId comer, Server
 // then whoever shares rack or host with another member; then the most loaded. The primary last of
 // equals, for a change of primary makes clients wait.
 std::optional<ServerId> MovePlan::ChooseLeaver(const v1::PlacementGroup& group) const {
-  std::optional<std::tuple<bool, bool, bool, int, double, bool, uint64_t>> best;
+  std::optional<std::tuple<bool, bool, bool, bool, int, double, bool, uint64_t>> best;
   const std::string_view disk_class = ClassOf(shape_, group);
   std::optional<ServerId> leaver;
   const v1::Member* primary = PrimaryOf(group);
@@ -211,8 +211,8 @@ std::optional<ServerId> MovePlan::ChooseLeaver(const v1::PlacementGroup& group) 
     const double load = loads_.LoadOf(group, target.id) / (is_last ? kWelcomeLoadFactor : 1);
     const std::tuple rank(target.draining || target.view.wavers(),
                           target.view.slow && !slow_members_.AreNeeded(group),
-                          !IsOfClass(target, disk_class), loads_.Neighbours(group, target), load,
-                          &member != primary,
+                          !IsOfClass(target, disk_class), !part_spread().MayHold(group, target),
+                          loads_.Neighbours(group, target), load, &member != primary,
                           MixBits((uint64_t{group.id()} << 32) | member.server()));
     if (best.has_value() && rank <= *best) continue;
     best = rank;

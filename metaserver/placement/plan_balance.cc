@@ -200,6 +200,8 @@ void MoveIfBetter(MovePlan& plan, const v1::PlacementGroup& group, Gain gain) {
       plan.ChooseTarget(group, [](const auto& target) { return target.view.reliable(); }).disk;
   if (to == nullptr || plan.TrafficOf(to->id).copies_in >= limit) return;
   const auto improves = [&](ServerId from) {
+    // Its disk may have moved to a host that has too many parts of the set now (rule E6).
+    if (!plan.part_spread().MayHold(group, plan.TargetOf(from.value))) return true;
     return gain == Gain::kDistance ? plan.loads().NearnessGained(group, from, to->id) < 0
                                    : plan.loads().MoveImproves(group, from, to->id);
   };

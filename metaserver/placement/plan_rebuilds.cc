@@ -1,6 +1,7 @@
 #include "metaserver/placement/plan_rebuilds.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -56,11 +57,12 @@ v1::PlacementGroup WithRebuilder(const v1::PlacementGroup& group, const Placemen
   return next;
 }
 
-void Rebuild(MovePlan& plan, const v1::PlacementGroup& group) {
+void Rebuild(MovePlan& plan, const v1::PlacementGroup& group,
+             std::map<ServerId, uint32_t>& stalled) {
   const auto suits = [&](const PlacementTarget& disk) { return disk.view.reliable(); };
   const PlacementTarget* disk = plan.ChooseRepairTarget(group, suits).disk;
   if (disk == nullptr) return;
-  if (plan.TrafficOf(disk->id).copies_in >= kRebuildsPerDisk) {
+  if (plan.TrafficOf(disk->id).copies_in >= kRebuildsPerDisk + stalled[disk->id]) {
     return plan.QueueRepair(group, disk->id);
   }
   plan.AddRebuilder(group, WithRebuilder(group, *disk));
@@ -84,15 +86,18 @@ void PlanRebuilds(MovePlan& plan) {
     return view;
   };
   std::vector<std::pair<int, const v1::PlacementGroup*>> open;
+  std::map<ServerId, uint32_t> stalled;  // Rebuilds that lack parts must not hold up the others.
   for (const auto& [id, group] : *shape.groups) {
     if (!group.holds_parts() || group.lost() || FindPartHolder(group, views) != nullptr) continue;
     if (EndHopelessRebuild(plan, group)) continue;
     const int spare = CountSpareParts(*shape.pools, *shape.groups, group, views);
+    const v1::Member* rebuilder = FindRebuilder(group);
+    if (spare < 0 && rebuilder != nullptr) ++stalled[ServerId(rebuilder->server())];
     if (spare >= 0 && !HasMemberToWaitFor(plan, group, spare)) open.emplace_back(spare, &group);
   }
   std::ranges::stable_sort(open, {}, [](const auto& entry) { return entry.first; });
   for (const auto& [spare, group] : open) {
-    if (!plan.HasChangedSet(*group)) Rebuild(plan, *group);
+    if (!plan.HasChangedSet(*group)) Rebuild(plan, *group, stalled);
   }
 }
 

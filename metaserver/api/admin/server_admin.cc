@@ -132,9 +132,14 @@ void ProposeRemoval(const AdminContext& parts, const v1::RemoveServerRequest& re
 
 // The groups that have other copies let go of it; for those that may have none it takes a word.
 void ReleaseAndRemove(const AdminContext& parts, const MapSnapshot& map,
-                      const v1::RemoveServerRequest& request, RemoveDone done) {
+                      v1::RemoveServerRequest request, RemoveDone done) {
   const ServerId server(request.server());
   Release release = PlanRelease(map, *parts.registry, server);
+  // Parts that can be decoded are no loss. With too few hosts, they would never leave by
+  // themselves.
+  if (request.give_up_groups() == 0 && release.needed.groups == release.needed.decodable_groups) {
+    request.set_give_up_groups(release.needed.groups);
+  }
   if (release.needed.groups != request.give_up_groups()) {
     return done(Fail(ErrorCode::kNotEmpty, "{}", release.needed.Text(server)));
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "metaserver/leader/disks/repair_state.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/group_row.h"
 #include "metaserver/placement/plan_loss.h"
 
@@ -47,6 +48,12 @@ std::string NeededGroups::Text(ServerId server) const {
 
 Release PlanRelease(const MapSnapshot& map, const ServerRegistry& registry, ServerId server) {
   Release release;
+  const ServerViews others = [&](ServerId id) {
+    const v1::ServerRecord* record = map.FindServer(id);
+    ServerView view = record == nullptr ? ServerView() : registry.View(*record);
+    if (id == server || !view.answers()) view.presence = ServerView::Presence::kGone;
+    return view;
+  };
   const std::map<PgId, uint64_t> bytes = LastKnownBytes(map, registry);
   for (const auto& [id, group] : map.groups) {
     std::optional<LossPlan> plan = PlanLoss(group, server);
@@ -57,6 +64,9 @@ Release PlanRelease(const MapSnapshot& map, const ServerRegistry& registry, Serv
       continue;
     }
     ++release.needed.groups;
+    if (group.holds_parts() && CountSpareParts(map.pools, map.groups, group, others) >= 0) {
+      ++release.needed.decodable_groups;
+    }
     const auto known = bytes.find(id);
     if (known == bytes.end()) continue;
     release.needed.bytes += known->second;

@@ -13,6 +13,7 @@ namespace cairn {
 // Groups that may be nowhere but on the server.
 struct NeededGroups {
   uint32_t groups = 0;
+  uint32_t decodable_groups = 0;  // These hold parts, and enough others of their sets are online.
   uint64_t bytes = 0;  // of those whose primary ever said it
   uint32_t sized_groups = 0;  // how many those are
   // What an operator has to know, and to say, before it is removed.

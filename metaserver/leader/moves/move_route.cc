@@ -38,6 +38,11 @@ Status MoveRouter::CheckTarget(const v1::Pool& pool, PgId id, bool frees_space) 
       if (member.state() != v1::MEMBER_ACTIVE) continue;
       ++copies;
       PlacementTarget disk = disks_.targets.at(ServerId(member.server()));
+      if (!spread_.MayHold(*group, disk)) {
+        return Status::Error(ErrorCode::kUnavailable,
+                             "pool {} takes no data while a host has too many of its parts",
+                             pool.id());
+      }
       disk.draining = disk.in_maintenance = false;
       if (frees_space || IsOpenForGroups(disk, MovePolicy())) continue;
       return Status::Error(ErrorCode::kNoSpace, "disk {} is too full to take more data of pool {}",

@@ -8,6 +8,7 @@
 #include "cairn/v1/chunk.pb.h"
 #include "metaserver/leader/disks/server_registry.h"
 #include "metaserver/leader/reclaim/diverged_layers.h"
+#include "metaserver/placement/coded_sets.h"
 #include "metaserver/placement/plan_moves.h"
 #include "metaserver/runtime/map_cache.h"
 
@@ -35,6 +36,7 @@ class MoveRouter {
   const std::shared_ptr<const MapSnapshot> map_;
   const ServerRegistry& registry_;
   const ClusterShape disks_;
+  const PartSpread spread_{disks_};
   const DivergedLayers diverged_;
   std::map<PoolId, Status> codes_;  // Whether the hosts are enough for each.
 };

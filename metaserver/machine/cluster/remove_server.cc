@@ -37,28 +37,34 @@ Result<bool> CanBeDecodedWithout(ServerId server, const v1::PlacementGroup& grou
   return kept >= set->code.data_parts;
 }
 
+// Returns whether only decoding can bring the group's parts back.
+bool LacksItsParts(const v1::PlacementGroup& group) {
+  const v1::Member* primary = PrimaryOf(group);
+  return group.holds_parts() && group.activated().empty() &&
+         (primary == nullptr || primary->rebuilds());
+}
+
 Result<Losses> LookAtLosses(ServerId server, const MetadataTransaction& txn) {
   Losses losses;
   for (uint32_t number = 1; number < txn.state().next_group(); ++number) {
     ASSIGN_OR_RETURN(const auto group,
                      LoadRow<v1::PlacementGroup>(txn, schema::GroupKey(PgId(number))));
     if (!group) continue;
-    // It has lost its disk before, and was waiting for a rebuild.
-    if (group->holds_parts() && !group->lost() && group->members().empty()) {
-      ASSIGN_OR_RETURN(const bool is_kept, CanBeDecodedWithout(server, *group, txn));
-      if (is_kept) continue;
-      v1::PlacementGroup& next = losses.groups.emplace_back(*group);
-      next.set_lost(true);
-      BeginEpoch(*group, next);
-      continue;
-    }
     std::optional<LossPlan> plan = PlanLoss(*group, server);
-    if (!plan) continue;
-    if (plan->loss == GroupLoss::kLost && group->holds_parts()) {
+    if (LacksItsParts(plan ? plan->next : *group) && !group->lost()) {
       ASSIGN_OR_RETURN(const bool is_kept, CanBeDecodedWithout(server, *group, txn));
-      if (is_kept) plan->loss = GroupLoss::kNone;
-      plan->next.set_lost(!is_kept);
+      if (!plan && !is_kept) {  // It has lost its disk before, and was waiting for a rebuild.
+        v1::PlacementGroup& next = losses.groups.emplace_back(*group);
+        next.clear_members();
+        next.set_lost(true);
+        BeginEpoch(*group, next);
+      } else if (plan) {
+        plan->loss = is_kept ? GroupLoss::kNone : GroupLoss::kLost;
+        plan->next.set_lost(!is_kept);
+        if (!is_kept) plan->next.clear_members();
+      }
     }
+    if (!plan) continue;
     losses.needed += group->lost() ? 0 : 1;
     losses.lost += plan->loss == GroupLoss::kLost ? 1 : 0;
     losses.doubted += plan->loss == GroupLoss::kDoubted ? 1 : 0;

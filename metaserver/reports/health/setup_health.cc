@@ -143,6 +143,9 @@ void DiagnoseCodedPools(const ClusterShape& shape, std::vector<v1::HealthItem>& 
     return item.code() == HealthCodeName(HealthCode::kChunkserverDown) ||
            item.code() == HealthCodeName(HealthCode::kDiskDown);
   };
+  const auto is_degraded = [](const v1::HealthItem& item) {
+    return item.code() == HealthCodeName(HealthCode::kUnderReplicated);
+  };
   const auto is_alive = [](const auto& entry) {
     return entry.second.view.answers() && !entry.second.in_maintenance && !entry.second.draining;
   };
@@ -161,6 +164,11 @@ void DiagnoseCodedPools(const ClusterShape& shape, std::vector<v1::HealthItem>& 
                !fits.ok() && std::ranges::all_of(shape.targets, is_alive)) {
       items.push_back(MakeHealthItem(HealthCode::kLayoutStuck, fmt::format("pool {}", id),
                                      fmt::format("{}; {}", fits.message(), text)));
+    } else if (left->hosts() == 0 && std::ranges::none_of(items, is_degraded) &&
+               PlanTolerance(shape, pool).value_or(*left).hosts() > 0) {
+      items.push_back(MakeHealthItem(
+          HealthCode::kUnderReplicated, fmt::format("pool {}", id),
+          fmt::format("a host has too many parts of some chunks until they have moved; {}", text)));
     }
   }
 }

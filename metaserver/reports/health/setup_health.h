@@ -13,7 +13,7 @@ void DiagnoseSetup(const MapSnapshot& map, const ServersHealth& servers, const C
                    std::vector<v1::HealthItem>& items);
 
 // Adds what the coded pools still survive to the items of servers and disks that are down. If none
-// is, it reports the pools that have too few hosts for their code (rule E6).
+// is, it reports the pools that have too few hosts, or too many parts on one (rule E6).
 void DiagnoseCodedPools(const ClusterShape& shape, std::vector<v1::HealthItem>& items);
 
 }  // namespace cairn

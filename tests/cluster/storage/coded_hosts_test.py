@@ -17,7 +17,7 @@ import tempfile
 from files.classes_test import answer
 from files.layout_test import where
 from hand_made import HandMadeCluster
-from harness import main, scaled, sha256, wait_until
+from harness import main, run, scaled, sha256, wait_until
 from replication.repair_test import is_whole
 from storage.erasure_coding_test import (apply, assert_digests, coded_directory, user,
                                          write_odd_files)
@@ -184,6 +184,68 @@ def lose_and_rebuild(hosts, disks):
         c.cairn("fsck")
 
 
+def a_dead_host_is_removed_without_accepting_a_loss():
+    with running_hosts(3, disks=2) as c:
+        cold = coded_directory(c)
+        digests = write_odd_files(cold)
+        apply(c, cold)
+        disks = [c.disk_id((3, bay)) for bay in range(2)]
+        c.lose([(3, 0), (3, 1)])
+        c.wait_for_disks()
+        for disk in disks:
+            wait_until(lambda d=disk: c.cairn("disk", "remove", d, check=False).returncode == 0,
+                       60, "the disk's lease to end")
+        assert_digests(digests)
+        wait_until(lambda: "the code 4+2 needs 3 hosts" in c.cairn("health", check=False).stdout,
+                   60, "health to ask for a third host")
+
+
+def the_cluster_heals_after_lost_sets_were_given_up():
+    def give_up(disk):
+        refused = c.cairn("disk", "remove", disk, check=False)
+        count = re.search(r"--give-up (\d+)", refused.stderr)
+        if count:
+            refused = c.cairn("disk", "remove", disk, "--give-up", count[1], check=False)
+        return disk not in {each["server"] for each in answer(c, "disk", "ls")}
+
+    with running_hosts(5, disks=2) as c:
+        cold = coded_directory(c)
+        write_odd_files(cold)
+        apply(c, cold)
+        slots = list(itertools.product((4, 5), range(2)))
+        disks = [c.disk_id(slot) for slot in slots]
+        c.lose(slots)
+        c.wait_for_disks()
+        c.cairn("repair", "grace", "1s")
+        for disk in disks:
+            wait_until(lambda d=disk: give_up(d), 60, "the disk to be removed")
+        run("rm", "-r", cold)
+        c.empty_trash()
+        c.wait_healthy()
+        cold = coded_directory(c)
+        digests = write_odd_files(cold)
+        apply(c, cold)
+        assert_digests(digests)
+
+
+def parts_are_spread_again_after_a_disk_has_changed_its_host():
+    with running_hosts(3, disks=2) as c:
+        cold = coded_directory(c)
+        digests = write_odd_files(cold)
+        apply(c, cold)
+        for host in (2, 3):
+            c.stop("chunk", host)
+        c.place((3, 1)).rename(c.place((2, 2)))
+        c.slots ^= {(3, 1), (2, 2)}
+        for host in (2, 3):
+            c.start("chunk", host)
+        c.wait_for_disks()
+        c.wait_healthy()
+        coded, = (each for each in answer(c, "layout", "status")["pools"] if "code" in each["pool"])
+        assert coded["tolerance"]["hosts"] == 1
+        assert_digests(digests)
+
+
 def three_hosts_of_two_disks_rebuild_what_they_lose():
     lose_and_rebuild(3, disks=2)
 
@@ -201,7 +263,10 @@ def six_hosts_of_one_disk_rebuild_what_they_lose():
 
 
 if __name__ == "__main__":
-    main(three_hosts_of_two_disks_rebuild_what_they_lose,
+    main(the_cluster_heals_after_lost_sets_were_given_up,
+         a_dead_host_is_removed_without_accepting_a_loss,
+         parts_are_spread_again_after_a_disk_has_changed_its_host,
+         three_hosts_of_two_disks_rebuild_what_they_lose,
          four_hosts_of_two_disks_rebuild_what_they_lose,
          five_hosts_of_two_disks_rebuild_what_they_lose,
          six_hosts_of_one_disk_rebuild_what_they_lose)

@@ -67,7 +67,7 @@ class CodedSetsTest : public ::testing::Test {
   }
 
   // Returns the number of rebuilds.
-  int Settle() {
+  int Settle(bool is_spread = true) {
     int rebuilds = 0;
     for (int round = 0; round < 2000; ++round) {
       const std::vector<v1::PlacementGroup> updates = PlanMoves(shape_, MovePolicy());
@@ -81,7 +81,7 @@ class CodedSetsTest : public ::testing::Test {
         }
         groups_.Put(PgId(group.id()), group);
       }
-      EXPECT_LE(CountMostPartsOnHost(), 2);
+      EXPECT_TRUE(!is_spread || CountMostPartsOnHost() <= 2);
     }
     ADD_FAILURE() << "the plans do not end";
     return rebuilds;
@@ -199,6 +199,24 @@ TEST_F(CodedSetsTest, ADrainCopiesAndKeepsThePartsApart) {
   disk(1).draining = disk(2).draining = true;
   EXPECT_EQ(Settle(), 0);
   for (const auto& [id, group] : std::as_const(groups_)) EXPECT_GT(PrimaryOf(group)->server(), 2);
+}
+
+TEST_F(CodedSetsTest, PartsLeaveAHostThatADiskHasMovedTo) {
+  AddDisks(3, 2);
+  CreateSets();
+  disk(5).host = disk(1).host;
+  ASSERT_EQ(Tolerance(), "0/2");
+  Settle(/*is_spread=*/false);
+  EXPECT_EQ(CountMostPartsOnHost(), 2);
+}
+
+TEST_F(CodedSetsTest, UnequalRacksAreNotSurvived) {
+  AddDisks(6, 2);
+  for (uint32_t number = 1; number <= 12; ++number)
+    disk(number).rack = std::to_string((number - 1) / 4);
+  EXPECT_EQ(PlanRackTolerance(shape_, pool()), 1U);
+  for (const uint32_t number : {5U, 6U}) disk(number).rack = "0";
+  EXPECT_EQ(PlanRackTolerance(shape_, pool()), 0U);
 }
 
 TEST_F(CodedSetsTest, WiderCodesNeedASpareHostAndLargeChunks) {
