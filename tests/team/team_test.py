@@ -40,7 +40,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--faults", nargs="*", choices=Faults.NAMES, default=list(Faults.NAMES),
                         metavar="NAME", help="only these, or none: %(choices)s")
     parser.add_argument("--keep-moving", action="store_true",
-                        help="move all files to another layout before each fault")
+                        help="move all files before each fault, and omit pool_change")
     parser.add_argument("--logs", type=pathlib.Path, metavar="DIRECTORY",
                         help="keep the logs and the sanitizers' reports in a new directory in it")
     parser.add_argument("--keep-going", action="store_true",
@@ -50,6 +50,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--hold", action="store_true",
                         help="after a failure, leave the cluster running until Ctrl-C")
     arguments = parser.parse_args()
+    if arguments.keep_moving:  # Beside the other pools, the disks have no space for a fourth copy.
+        arguments.faults = [name for name in arguments.faults if name != "pool_change"]
     if not 0 < arguments.minutes < float("inf"):
         parser.error("--minutes must be a positive number")
     if arguments.logs and arguments.logs.is_file():
