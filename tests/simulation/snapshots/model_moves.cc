@@ -177,6 +177,7 @@ void ModelMoves::Settle() {
   world_.Settle();
   for (int timers = 0; !ListTimers().empty() && world_.violation.empty(); ++timers) {
     world_.Require(timers < 1000, "the timers do not come to rest");
+    world_.Heartbeat();  // A file without chunks waits for an era to pass.
     FireAnyTimer(/*recalls=*/true);
     world_.Settle();
   }

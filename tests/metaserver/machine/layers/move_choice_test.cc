@@ -1,5 +1,6 @@
 #include "metaserver/machine/layers/move_choice.h"
 
+#include "metaserver/machine/snapshots/clone_file.h"
 #include "tests/metaserver/machine/layers/moves_test.h"
 
 namespace cairn::testing {
@@ -87,7 +88,12 @@ TEST_F(MoveChoiceTest, ACloneKeepsItsOwnPlacement) {
   WriteAndCode(0, 2 * kChunk);
   v1::FilePlacement replicas;
   *replicas.mutable_writes() = WritePlaceOf(File().file());
-  const InodeId clone = CloneInto("clone", replicas);
+  const InodeId copy = Create("copy");
+  ASSERT_EQ(moves_.PlaceFile(copy, replicas), ErrorCode::kOk);
+  EXPECT_EQ(CheckCloneable(world_.rows, File(), world_.Inode(copy), kChunk).code(),
+            ErrorCode::kNotSupported);
+  const InodeId clone = CloneInto("clone", File().file().placement());
+  ASSERT_EQ(moves_.PlaceFile(clone, replicas), ErrorCode::kOk);
   moves_.Settle();
   EXPECT_EQ(world_.Inode(clone).file().placement().later_pool(), 0U);
   EXPECT_EQ(File().file().placement().later_pool(), kCodedPool);
