@@ -80,7 +80,7 @@ class SubdirectoryWalk {
     if (!child.is_open() || ::fstat(child.get(), &attributes) != 0) return Skip(path, errno);
     // The inode numbers of a file system that was mounted meanwhile mean nothing to the cluster.
     if (attributes.st_dev != device) return Skip(path, EXDEV);
-    const Status visited = visit_(attributes.st_ino);
+    Status visited = visit_(attributes.st_ino);
     if (visited.ok()) return VisitBelow(child, path);
     if (visited.code() != ErrorCode::kPermission) return visited;
     skipped_.push_back(fmt::format("{}: {}", Printable(path), visited.message()));

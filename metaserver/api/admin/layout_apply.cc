@@ -198,8 +198,7 @@ class LayoutApplier final : public TreeVisitor {
                            !LiesIn(map.layout(), destination);
     if (top_moves) AddTransfer(map.layout(), destination, EstimateTopBytes(view_, file), outcome);
     const v1::FilePlacement& before = stored.file().placement();
-    if (top_moves || IsEmptyInFormerPool(map) ||
-        !IsSamePlace(WritePlaceOf(stored.file()), WritePlaceOf(map)) ||
+    if (top_moves || !IsSamePlace(WritePlaceOf(stored.file()), WritePlaceOf(map)) ||
         before.later_pool() != map.placement().later_pool() ||
         before.after_seconds() != map.placement().after_seconds()) {
       *AddStep(v1::LayerCommand::PLACE_FILE, id, page_.steps).mutable_placement() = map.placement();

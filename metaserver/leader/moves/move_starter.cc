@@ -208,14 +208,12 @@ void MoveStarter::BeginFreeze(std::vector<FreezeQueue::Candidate> due, const Rou
   freeze->chosen = freezes_.Choose(std::move(due));
   v1::Command command;
   command.mutable_layer()->set_with_sync(true);
-  const uint64_t passed_era = parts_.eras.Reached(Eras::Stage::kPassed);
   std::vector<InodeId> files;
   for (const FreezeQueue::Candidate& candidate : freeze->chosen) {
     files.push_back(candidate.file);
     AddTimerStep(v1::LayerCommand::FILE_DUE,
                  {round.due_times.at(candidate.file), false, candidate.file},
                  *command.mutable_layer());
-    command.mutable_layer()->mutable_steps()->rbegin()->set_version(passed_era);
   }
   recall_and_propose_(std::move(files), std::move(command), [freeze](const Status& status) {
     if (!status.ok()) LOG_DEBUG("move postponed reason=\"{}\"", status);

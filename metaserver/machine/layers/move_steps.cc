@@ -130,23 +130,6 @@ Result<bool> MayFreezeForMove(const v1::Command& command, InodeId file, const Re
   return !has_writer || std::ranges::count(command.recalled(), file.value) > 0;
 }
 
-// A freeze would raise the generation, which a file with inline data must not have. So the layout
-// changes in place, once no token can write to the former pool. A file that is in use stays there.
-Status MoveEmptyFile(v1::InodeRecord& file, uint64_t passed_era, MetadataTransaction& txn) {
-  const InodeId id(file.attributes().inode());
-  ASSIGN_OR_RETURN(const auto writers, txn.Get(schema::ExtendKey(id)));
-  ASSIGN_OR_RETURN(const auto trim, txn.Get(schema::TrimKey(id)));
-  if (!writers && !trim) {
-    if (!IsCold(file.file(), passed_era)) return OkStatus();  // This command begins an era.
-    v1::FileMap& map = *file.mutable_file();
-    *map.mutable_layout() = LayoutIn(WritePlaceOf(map), map.layout());
-    NoteMove(txn);
-  }
-  SetFileTimer(file, 0, txn);
-  txn.StoreName(file);
-  return OkStatus();
-}
-
 }  // namespace
 
 Status PlaceFile(InodeId id, const v1::FilePlacement& placement, MetadataTransaction& txn) {
@@ -164,7 +147,7 @@ Status PlaceFile(InodeId id, const v1::FilePlacement& placement, MetadataTransac
   ASSIGN_OR_RETURN(*map.mutable_layout(), FollowPlacement(txn, *file));
   SetFileTimer(*file, 0, txn);
   FollowFileTimer(nullptr, &*file, top, txn);
-  if (file->move_due_ms() != 0 || IsEmptyInFormerPool(map)) SetFileTimer(*file, kMoveAtOnce, txn);
+  if (file->move_due_ms() != 0) SetFileTimer(*file, kMoveAtOnce, txn);
   txn.StoreName(*file);
   if (map.layers().base() != 0) MarkLayer(InodeId(map.layers().base()), txn);
   return OkStatus();
@@ -219,7 +202,6 @@ Status FireFileTimer(const v1::Command& command, const v1::LayerCommand::Step& s
   }
   ASSIGN_OR_RETURN(const bool may_freeze, MayFreezeForMove(command, id, txn));
   if (!may_freeze) return Status::Error(ErrorCode::kBusy, "inode {} is being written", id);
-  if (IsEmptyInFormerPool(file->file())) return MoveEmptyFile(*file, step.version(), txn);
   const InodeId top = TopLayerOf(id, file->file());
   RETURN_IF_ERROR(FreezeTopLayer(*file, txn));
   if (top == InodeId()) return OkStatus();

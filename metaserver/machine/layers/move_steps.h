@@ -12,8 +12,7 @@
 //   ADVANCE_MOVE   commits a cursor: the new layer counts before it, and the sources from it on
 //   END_MOVE       makes the sources folded layers, which the collector empties and splices
 //
-// The three steps of timers carry the timer's time as their cursor. FILE_DUE has the last passed
-// era as its version, which a file without chunks needs in order to change its pool.
+// The three steps of timers carry the timer's time as their cursor.
 #pragma once
 
 #include "cairn/v1/chunk.pb.h"

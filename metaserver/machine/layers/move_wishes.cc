@@ -38,12 +38,6 @@ v1::PoolPlace DestinationOf(const v1::InodeRecord& file) {
   return place;
 }
 
-bool IsEmptyInFormerPool(const v1::FileMap& file) {
-  return file.runs().empty() && file.layers().base() == 0 && file.has_layout() &&
-         (!file.has_layers() || file.layers().top() != 0) &&
-         !IsSamePlace(file.layout(), WritePlaceOf(file));
-}
-
 // A user can set the time of modification, but not this one.
 uint64_t IdleTimeOf(const v1::InodeRecord& file) {
   return std::max(

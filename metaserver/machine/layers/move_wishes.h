@@ -35,9 +35,6 @@ inline bool LiesIn(const v1::Layout& layout, const v1::PoolPlace& place) {
   return layout.pool() == place.pool() &&
          (place.generation() == 0 || layout.generation() == place.generation());
 }
-// Returns whether the file has no chunk, and would write its first one to another pool than its
-// own.
-bool IsEmptyInFormerPool(const v1::FileMap& file);
 // Returns when the file will have been unchanged for long enough.
 uint64_t IdleTimeOf(const v1::InodeRecord& file);
 

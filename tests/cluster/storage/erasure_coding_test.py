@@ -241,13 +241,12 @@ def overwriting_a_lost_chunk_repairs_the_file():
             assert uncached(cold / "file") == hashlib.sha256(model).hexdigest()
 
 
-def a_pool_is_emptied_and_removed_although_it_had_small_files():
+def open_and_unsynced_files_survive_the_removal_of_their_former_pool():
     with cluster(meta=1, chunkservers=3, mounts=2) as c:
         old = c.mount / "old"
         old.mkdir()
         c.cairn("layout", "set", old, "--copies", 1)
-        sizes = {"empty": 0, "inline": 100, "large": 2 * MIB}
-        digests = {old / name: write(old / name, size) for name, size in sizes.items()}
+        digests = {old / "large": write(old / "large", 2 * MIB)}
         (pool,) = (each["pool"]["id"] for each in answer(c, "layout", "status")["pools"]
                    if each["pool"]["copies"] == 1)
         with (open(c.mounts[1] / "old/large", "rb", buffering=0) as reader,
@@ -255,7 +254,6 @@ def a_pool_is_emptied_and_removed_although_it_had_small_files():
             expected = reader.readall()
             writer.write(expected)
             (old / "closed").write_bytes(expected)
-            assert len((c.mounts[1] / "old/inline").read_bytes()) == 100
             apply(c, old, "--copies", 3)
             wait_until(lambda: c.cairn("pool", "rm", pool, check=False).returncode == 0, 30,
                        "the disks to report that the pool is empty")
@@ -265,10 +263,6 @@ def a_pool_is_emptied_and_removed_although_it_had_small_files():
         user("sync", c.mount)
         assert uncached(old / "unsynced") == uncached(old / "closed") == digests[old / "large"]
         assert_digests(digests)
-        backup_test.write_at(old / "inline", 100, b"It is still inline.")
-        backup_test.write_at(old / "inline", 200, os.urandom(MIB))
-        assert sha256(c.mounts[1] / "old/inline") == sha256(old / "inline")
-        assert len(where(c, old / "inline")["chunks"][0]["members"]) == 3
 
 
 def files_in_use_move_between_copies_and_parts():
@@ -458,7 +452,7 @@ if __name__ == "__main__":
          any_two_lost_disks_are_read_around_and_three_are_named,
          lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained,
          overwriting_a_lost_chunk_repairs_the_file,
-         a_pool_is_emptied_and_removed_although_it_had_small_files,
+         open_and_unsynced_files_survive_the_removal_of_their_former_pool,
          files_in_use_move_between_copies_and_parts, idle_files_move_by_themselves_unless_paused,
          data_that_another_tree_keeps_stays_safe, cp_shares_coded_data_only_within_the_same_layout,
          six_disks_of_one_gibibyte_take_three_as_many_files,

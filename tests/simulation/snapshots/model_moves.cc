@@ -155,7 +155,6 @@ ErrorCode ModelMoves::Fire(v1::LayerCommand::Kind kind, const MoveTimer& timer, 
   step.set_kind(timer.is_layer ? v1::LayerCommand::LAYER_DUE : kind);
   step.set_id(timer.id.value);
   step.set_cursor(timer.due_ms);
-  step.set_version(world_.disks.era);
   return Run(step, recalls);
 }
 
@@ -177,7 +176,6 @@ void ModelMoves::Settle() {
   world_.Settle();
   for (int timers = 0; !ListTimers().empty() && world_.violation.empty(); ++timers) {
     world_.Require(timers < 1000, "the timers do not come to rest");
-    world_.Heartbeat();  // A file without chunks waits for an era to pass.
     FireAnyTimer(/*recalls=*/true);
     world_.Settle();
   }

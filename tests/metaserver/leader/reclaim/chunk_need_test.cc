@@ -39,13 +39,16 @@ TEST(ChunkNeedTest, ACodedLayerListsNoChunkThatOnlyLowerLayersHave) {
   constexpr InodeId kLayer{9};
   const auto store = MakeMemoryStore();
   const std::string user = LayerUserKey(kLayer, {LayerUser::Kind::kFile, InodeId(7)});
-  ASSERT_TRUE(store->Write({{user, ""}}, false).ok());
   v1::LayerRecord layer;
   layer.set_state(v1::LayerRecord::FROZEN);
   layer.mutable_code()->set_data_parts(4);
   layer.mutable_code()->set_parity_parts(2);
   AddRun(*layer.mutable_required(), 0, 4);
   AddRun(*layer.mutable_runs(), 1, 2);
+  layer.set_users(1);
+  ASSERT_TRUE(
+      store->Write({{user, ""}, {schema::LayerKey(kLayer), layer.SerializeAsString()}}, false)
+          .ok());
   const FileChunks chunks =
       FindChunksOf(*store->View(), kLayer, nullptr, &layer).value().value_or(FileChunks());
   EXPECT_TRUE(RunsHold(chunks.shared_runs, 1));
