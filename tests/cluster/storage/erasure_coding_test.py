@@ -111,6 +111,9 @@ def snapshots_and_clones_are_coded_and_nothing_seems_changed():
         assert not is_coded(c, cold / "file")
         apply(c, cold)
         distinct = size + 3 * (size // 8) + MIB
+        wait_until(lambda: not any(path.name.startswith("00000") for number in (1, 2, 3)
+                                   for path in c.chunk_files(number)),
+                   10, "the disks to delete the files of the removed replicas")
         print(f"stored {100 * stored_bytes(c, 3) / distinct:.1f} % of the distinct blocks")
         assert stored_bytes(c, 3) <= 1.53 * distinct
         assert before == {path: (uncached(path), identity(path), data_ranges(path))
