@@ -49,6 +49,18 @@ Result<InodeId> FindNewestKnown(const ReadView& view, InodeId id) {
 
 }  // namespace
 
+// A move keeps the generation. Only a truncation, or a write after a freeze, raises it.
+Result<bool> HasChangedSinceBackup(const ReadView& view,
+                                   const v1::RestoreCommand::MovedLayers& moved) {
+  const InodeId origin(moved.layers(0).id());
+  ASSIGN_OR_RETURN(const auto layer, FindLayer(view, origin));
+  if (layer && layer->state() != v1::LayerRecord::TOP) return false;
+  ASSIGN_OR_RETURN(const auto file, FindInodeRow(view, layer ? InodeId(layer->inode()) : origin));
+  return file && std::ranges::any_of(moved.layers(), [&](const auto& found) {
+           return found.generation() > file->file().generation();
+         });
+}
+
 MovedLayerSearch::MovedLayerSearch(ChunkInspector& inspector,
                                    std::map<ServerId, v1::ServerRecord> disks,
                                    std::map<PoolId, v1::Pool> pools)

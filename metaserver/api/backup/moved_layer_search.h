@@ -15,6 +15,11 @@
 
 namespace cairn {
 
+// Returns whether the moved chunks show that their file has changed since the backup.
+// REQUIRES: `view` has not adopted them yet.
+Result<bool> HasChangedSinceBackup(const ReadView& view,
+                                   const v1::RestoreCommand::MovedLayers& moved);
+
 // Thread-compatible. Calls block on the chunkservers.
 class MovedLayerSearch {
  public:

@@ -117,10 +117,14 @@ Status RestoreScan::AdoptMovedLayers() {
   ASSIGN_OR_RETURN(const std::vector<v1::RestoreCommand> commands, search_->Plan(*View()));
   if (commands.empty()) return OkStatus();
   for (const v1::RestoreCommand& command : commands) {
-    if (request_.confirm()) RETURN_IF_ERROR(Propose(command));
     for (const auto& moved : command.reconcile().moved()) {
-      for (const auto& layer : moved.layers()) adopted_.emplace(layer.id());
+      ASSIGN_OR_RETURN(const bool has_changed, HasChangedSinceBackup(*View(), moved));
+      for (const auto& layer : moved.layers()) {
+        adopted_.emplace(layer.id(), has_changed ? ChunkVerdict::Kind::kChanged
+                                                 : ChunkVerdict::Kind::kUnverified);
+      }
     }
+    if (request_.confirm()) RETURN_IF_ERROR(Propose(command));
   }
   if (!request_.confirm()) RETURN_IF_ERROR(AdoptInMemory(commands));
   const auto map = std::make_shared<MapSnapshot>(*map_);
@@ -144,7 +148,8 @@ Status RestoreScan::Step() {
     next_layer_ = 0;
     ASSIGN_OR_RETURN(next_number_, RestoredLayer::Load(*View(), *next_number_, layers_));
     for (RestoredLayer& each : layers_) {
-      if (adopted_.contains(each.number())) each.NoteAdopted();
+      const auto adopted = adopted_.find(each.number());
+      if (adopted != adopted_.end()) each.NoteAdopted(adopted->second);
     }
   }
   RestoredLayer* layer = next_layer_ < layers_.size() ? &layers_[next_layer_] : nullptr;

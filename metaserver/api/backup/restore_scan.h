@@ -70,7 +70,7 @@ class RestoreScan {
   std::shared_ptr<const MapSnapshot> map_;
   std::map<ServerId, v1::ServerRecord> disks_;
   std::unique_ptr<MovedLayerSearch> search_;  // It comes first, and is null afterwards.
-  std::set<InodeId> adopted_;
+  std::map<InodeId, ChunkVerdict::Kind> adopted_;
   // A scan that does not confirm adopts the moved layers in these.
   std::unique_ptr<ReadView> stored_rows_;
   std::shared_ptr<MetadataTransaction> changed_rows_;

@@ -126,7 +126,7 @@ ChunkVerdict RestoredLayer::JudgePart(const v1::PlacementGroup* group, const Chu
   if (std::exchange(last_chunk_, index) != index) parts_found_ = 0;
   if (++parts_found_ == chunks_.code.data_parts) {
     AddRun(found_, index, uint64_t{index} + 1);
-    if (is_adopted_) ++verdicts_[ChunkVerdict::Kind::kUnverified];
+    if (adopted_as_) ++verdicts_[*adopted_as_];
   }
   ChunkVerdict verdict{ChunkVerdict::Kind::kIntact, {}};
   const uint32_t most_blocks = NewestCopy(copies).summary().present_blocks();
@@ -141,7 +141,7 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
   using Kind = ChunkVerdict::Kind;
   const uint32_t index = copies.begin()->second.index();
   if (chunks_.code.is_coded()) return JudgePart(group, copies);
-  if (is_frozen() && !is_adopted_ && group != nullptr && !RunsHold(file_.file().runs(), index)) {
+  if (is_frozen() && !adopted_as_ && group != nullptr && !RunsHold(file_.file().runs(), index)) {
     // A fold has brought it down, and a file above would lose it for nothing.
     ASSIGN_OR_RETURN(const bool is_wanted, IsWantedAbove(view, index));
     if (is_wanted) {
@@ -165,7 +165,7 @@ Result<ChunkVerdict> RestoredLayer::Judge(const ReadView& view, const v1::Placem
     if (is_usable) group = &before_any_write;
   }
   ChunkVerdict verdict = group == nullptr ? ChunkVerdict() : JudgeChunk(file_, *group, copies);
-  if (is_adopted_ && !verdict.keepers.empty()) verdict.kind = Kind::kUnverified;
+  if (adopted_as_ && !verdict.keepers.empty()) verdict.kind = *adopted_as_;
   ++verdicts_[is_rebuild && group != nullptr ? KindInRebuild(file_, *group, copies, verdict)
                                              : verdict.kind];
   if (verdict.kind != Kind::kStray) AddRun(found_, index, uint64_t{index} + 1);

@@ -33,9 +33,9 @@ class RestoredLayer {
   bool matters() const { return IsLastingNeed(chunks_.need); }
 
   // Chunks have moved to or from the layer since the backup. The row of a moved layer then lists
-  // exactly the chunks that it keeps.
-  void NoteAdopted() {
-    is_adopted_ = CountMoves(number_) > 0;
+  // exactly the chunks that it keeps, which count as `kind`.
+  void NoteAdopted(ChunkVerdict::Kind kind) {
+    if (CountMoves(number_) > 0) adopted_as_ = kind;
     has_moved_ = true;
   }
 
@@ -58,7 +58,7 @@ class RestoredLayer {
   InodeId writer_;        // It is 0 for a frozen layer.
   uint64_t size_bytes_ = 0;
   bool has_base_ = false;
-  bool is_adopted_ = false;
+  std::optional<ChunkVerdict::Kind> adopted_as_;
   bool has_moved_ = false;
   uint32_t last_chunk_ = 0;  // Of a coded layer, so many parts of this chunk were found.
   uint32_t parts_found_ = 0;
