@@ -174,9 +174,10 @@ bool FileContents::HasInlineData() const {
 
 bool FileContents::FitsInline() const {
   if (inline_forbidden_ || !committed_chunks_.empty() || commits_.HasChunks()) return false;
-  // A file that was cut has or had chunks. One that was only made longer is a hole.
+  // After a cut or a new layer, a file may have had chunks. One that was only made longer is a
+  // hole.
   const bool began_inline =
-      map_.cuts().empty() && (attributes_.size() == 0 || !map_.inline_data().empty());
+      map_.generation() == 0 && (attributes_.size() == 0 || !map_.inline_data().empty());
   return began_inline && buffer_.in_flight() == 0 && Size() <= inline_limit_;
 }
 

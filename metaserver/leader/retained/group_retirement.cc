@@ -6,6 +6,7 @@
 #include "common/cluster_version.h"
 #include "metaserver/leader/retained/layer_holders.h"
 #include "metaserver/machine/layers/file_layers.h"
+#include "metaserver/machine/layers/move_wishes.h"
 #include "metaserver/machine/rows/snapshot_rows.h"
 #include "metaserver/machine/rows/trash_rows.h"
 #include "metaserver/machine/snapshots/past_view.h"
@@ -58,6 +59,13 @@ std::set<PgId> FindLostGroups(const MapSnapshot& map) {
   return lost;
 }
 
+// A file without layers uses no group until a write gives it a top, which follows its placement.
+uint32_t PoolOfLayout(const v1::FileMap& file) {
+  const bool has_no_layers =
+      file.has_layers() && file.layers().top() == 0 && file.layers().base() == 0;
+  return has_no_layers ? WritePlaceOf(file).pool() : file.layout().pool();
+}
+
 Status CheckPoolIsUnused(const ReadView& view, PoolId pool,
                          const std::function<bool()>& is_wanted) {
   std::optional<LayerUser> user;
@@ -69,7 +77,7 @@ Status CheckPoolIsUnused(const ReadView& view, PoolId pool,
         };
         // After a restore, a move would recreate a later pool, but a write needs the same groups.
         const bool is_live = holder.kind == LayerUser::Kind::kFile;
-        if (names({inode.file().layout().pool(), placement.writes().pool(),
+        if (names({PoolOfLayout(inode.file()), placement.writes().pool(),
                    inode.layout_policy().pool()}) ||
             (is_live && names({placement.later_pool(), inode.layout_policy().later_pool()}))) {
           user = holder;

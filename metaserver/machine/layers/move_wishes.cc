@@ -11,12 +11,13 @@
 namespace cairn {
 namespace {
 
-// Returns 0 if the top layer can stay.
+// Returns 0 if the top layer can stay. One without chunks moves too, or the first write would go to
+// the former pool.
 uint64_t DueTimeOfTop(const v1::InodeRecord& file) {
   const v1::FileMap& map = file.file();
-  if (!map.has_placement() || map.runs().empty() || file.attributes().links() == 0) return 0;
+  if (!map.has_placement() || file.attributes().links() == 0) return 0;
   if (!IsSamePlace(map.layout(), map.placement().writes())) return kMoveAtOnce;
-  return LiesIn(map.layout(), DestinationOf(file)) ? 0 : IdleTimeOf(file);
+  return map.runs().empty() || LiesIn(map.layout(), DestinationOf(file)) ? 0 : IdleTimeOf(file);
 }
 
 }  // namespace

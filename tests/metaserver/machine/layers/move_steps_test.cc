@@ -111,6 +111,16 @@ TEST_F(MoveStepsTest, AFileThatIsEmptiedDuringItsMoveLeavesNothing) {
   EXPECT_TRUE(world_.rows.KeysOf(schema::kLayerPrefix).empty());
 }
 
+TEST_F(MoveStepsTest, AFileWithoutChunksLeavesItsFormerPool) {
+  moves_.ApplyLayout(other_, file_);
+  moves_.Settle();
+  EXPECT_EQ(File().file().layout().pool(), kOtherPool);
+  BeginWriting();
+  EXPECT_EQ(File().file().generation(), 0U) << "inline data needs that";
+  Write(0, kChunk);
+  EXPECT_EQ(BytesIn(kOtherPool), kChunk);
+}
+
 TEST_F(MoveStepsTest, AForcedMergeTakesOverAnUnfinishedMove) {
   const InodeId unfinished = BeginCoding();
   Write(0, kChunk);
