@@ -1,5 +1,7 @@
 #include "cli/files/layout_apply.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/stat.h>
 
 #include <nlohmann/json.hpp>
@@ -49,7 +51,21 @@ Result<AppliedPath> StartApplying(const LayoutApplyOptions& options,
   return AppliedPath{options.path, file.inode, std::move(client), std::move(answer)};
 }
 
-// Returns whether all data has moved.
+std::string DescribeSettledPath(const v1::ApplyLayoutResponse& walk) {
+  std::vector<std::string> rests;
+  if (walk.shared_files() > 0) {
+    rests.push_back("shared data of " + CountText(walk.shared_files(), "file") +
+                    " stays in its pool");
+  }
+  if (walk.damaged_files() > 0) {
+    rests.push_back("data of " + CountText(walk.damaged_files(), "file") +
+                    " is lost (see 'cairn health')");
+  }
+  if (rests.empty()) return "all moves are complete";
+  return fmt::format("the moves have ended, but {}", fmt::join(rests, ", and "));
+}
+
+// Returns whether all data has moved, and none of it is lost.
 Result<bool> AwaitAppliedPaths(std::vector<AppliedPath>& paths, const LayoutApplyOptions& options,
                                const Interruption& interruption, const Console& console) {
   const Deadline deadline = options.timeout_s
@@ -62,16 +78,14 @@ Result<bool> AwaitAppliedPaths(std::vector<AppliedPath>& paths, const LayoutAppl
                         options.cluster.json);
     const Result<v1::ApplyLayoutResponse> walk = walker.AwaitMoves(deadline);
     if (!walk) return Fail(walk.error().code(), "{}: {}", each.path, walk.error().message());
-    is_complete &= walk->shared_files() == 0;
+    is_complete &= walk->shared_files() == 0 && walk->damaged_files() == 0;
     if (options.cluster.json) {
       each.answer["is_settled"] = true;
       each.answer["shared_files"] = std::to_string(walk->shared_files());
+      each.answer["damaged_files"] = std::to_string(walk->damaged_files());
       PrintJson(each.answer, console);
-    } else if (walk->shared_files() > 0) {
-      console.out << WithoutControls(each.path) << ": the moves have ended, but shared data of "
-                  << CountText(walk->shared_files(), "file") << " stays in its pool\n";
     } else {
-      console.out << WithoutControls(each.path) << ": all moves are complete\n";
+      console.out << WithoutControls(each.path) << ": " << DescribeSettledPath(*walk) << "\n";
     }
   }
   return is_complete;

@@ -81,6 +81,7 @@ void AddLayoutPage(const v1::ApplyLayoutResponse& page, v1::ApplyLayoutResponse&
   sum.set_uncodable_files(sum.uncodable_files() + page.uncodable_files());
   sum.set_other_chunk_sizes(sum.other_chunk_sizes() + page.other_chunk_sizes());
   sum.set_shared_files(sum.shared_files() + page.shared_files());
+  sum.set_damaged_files(sum.damaged_files() + page.damaged_files());
   for (const v1::PoolTransfer& transfer : page.transfers()) {
     auto& known = *sum.mutable_transfers();
     const auto same = std::find_if(known.begin(), known.end(), [&](const v1::PoolTransfer& each) {

@@ -87,6 +87,7 @@ class LayoutApplier final : public TreeVisitor {
     std::set<uint32_t> sources;
     bool is_unsettled = false;
     bool is_shared = false;
+    bool is_damaged = false;
   };
 
   Status ApplyToTree(int max_entries) {
@@ -194,9 +195,11 @@ class LayoutApplier final : public TreeVisitor {
     }
     FileOutcome outcome;
     outcome.is_unsettled = stored.move_due_ms() == kMoveAtOnce;
-    const bool top_moves = TopLayerOf(id, map) != InodeId() && !map.runs().empty() &&
-                           !LiesIn(map.layout(), destination);
-    if (top_moves) AddTransfer(map.layout(), destination, EstimateTopBytes(view_, file), outcome);
+    const bool top_moves =
+        TopLayerOf(id, map) != InodeId() &&
+        !LiesIn(map.layout(), map.runs().empty() ? WritePlaceOf(map) : destination);
+    if (top_moves && !map.runs().empty())
+      AddTransfer(map.layout(), destination, EstimateTopBytes(view_, file), outcome);
     const v1::FilePlacement& before = stored.file().placement();
     if (top_moves || !IsSamePlace(WritePlaceOf(stored.file()), WritePlaceOf(map)) ||
         before.later_pool() != map.placement().later_pool() ||
@@ -238,8 +241,8 @@ class LayoutApplier final : public TreeVisitor {
     page_.repaired_files.push_back(id);
     if (top != InodeId()) AddStep(v1::LayerCommand::FREEZE, id, page_.repairs);
     v1::LayerCommand::Step& merge =
-        AddStep(v1::LayerCommand::PLACE_LAYER, top != InodeId() ? top : base, page_.repairs);
-    merge.set_cursor(lowest.value);
+        AddStep(v1::LayerCommand::MERGE_LAYERS, top != InodeId() ? top : base, page_.repairs);
+    merge.set_lowest_layer(lowest.value);
     *merge.mutable_place() = DestinationOf(file);
     return OkStatus();
   }
@@ -269,8 +272,10 @@ class LayoutApplier final : public TreeVisitor {
       is_shared |= layer.users() > 1;
       outcome.is_unsettled |= layer.moves_to() != 0 || HasDueWish(layer) ||
                               plan.step.kind() == v1::LayerCommand::BEGIN_MOVE;
-      if (!IsSpentLayer(layer))
+      if (!IsSpentLayer(layer)) {
+        outcome.is_damaged |= damaged_.contains(id);
         RETURN_IF_ERROR(ApplyToLayer(id, layer, destination, is_shared, outcome));
+      }
       id = InodeId(layer.below());
     }
     return OkStatus();
@@ -328,6 +333,7 @@ class LayoutApplier final : public TreeVisitor {
     v1::ApplyLayoutResponse& counts = page_.response;
     if (outcome.is_unsettled) counts.set_unsettled_files(counts.unsettled_files() + 1);
     if (outcome.is_shared) counts.set_shared_files(counts.shared_files() + 1);
+    if (outcome.is_damaged) counts.set_damaged_files(counts.damaged_files() + 1);
   }
 
   const ReadView& view_;

@@ -320,8 +320,9 @@ Status RunLayerStep(const v1::Command& command, const LayerStep& step, MetadataT
     case StepKind::PLACE_FILE:
       return PlaceFile(InodeId(step.id()), step.placement(), txn);
     case StepKind::PLACE_LAYER:
-      if (step.cursor() == 0) return PlaceLayer(InodeId(step.id()), step.place(), txn);
-      return MergeLayers(InodeId(step.id()), InodeId(step.cursor()), step.place(), txn);
+      return PlaceLayer(InodeId(step.id()), step.place(), txn);
+    case StepKind::MERGE_LAYERS:
+      return MergeLayers(InodeId(step.id()), InodeId(step.lowest_layer()), step.place(), txn);
     case StepKind::FILE_DUE:
     case StepKind::POSTPONE_FILE:
       return FireFileTimer(command, step, txn);

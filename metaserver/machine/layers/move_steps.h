@@ -2,8 +2,8 @@
 //
 //   kind           what it does
 //   PLACE_FILE     gives a file the placement of its directory; its top is due if that has to move
-//   PLACE_LAYER    gives a frozen layer a wish that is due, or redirects its move; with a cursor,
-//                  it begins to merge the layers from this one down to that one
+//   PLACE_LAYER    gives a frozen layer a wish that is due, or redirects its move
+//   MERGE_LAYERS   begins a move of all layers from this one down to `lowest_layer`
 //   FILE_DUE       freezes the file's top, with a wish that is due; its writers have been recalled
 //   POSTPONE_FILE  restarts the timer of a file that has changed since it was set
 //   LAYER_DUE      makes a layer's wish due

@@ -237,6 +237,9 @@ def overwriting_a_lost_chunk_repairs_the_file():
                 c.cairn("layout", "apply", cold)
                 wait_until(lambda c=c: answer(c, "layout", "status").get("stuck_inodes"), 60,
                            "the move to stop")
+            else:
+                waited = c.cairn("layout", "apply", cold, "--wait", check=False)
+                assert waited.returncode == 7 and "1 file is lost" in waited.stdout, waited
             backup_test.write_at(cold / "file", 20 * MIB, model[20 * MIB:20 * MIB + 4096])
             apply(c, cold)
             c.wait_healthy(ignore=("CHECKSUM_ERROR",))
@@ -266,6 +269,43 @@ def open_and_unsynced_files_survive_the_removal_of_their_former_pool():
         user("sync", c.mount)
         assert uncached(old / "unsynced") == uncached(old / "closed") == digests[old / "large"]
         assert_digests(digests)
+
+
+def files_without_chunks_leave_their_former_pool():
+    with cluster(meta=1, chunkservers=3, mounts=2) as c:
+        old = c.mount / "old"
+        old.mkdir()
+        c.cairn("layout", "set", old, "--copies", 1)
+        user("trash", "set", old, "--keep", "off")
+        sizes = {"empty": 0, "inline": 100, "busy": 100, "emptied": MIB, "emptied later": MIB}
+        for name, size in sizes.items():
+            write(old / name, size)
+        os.truncate(old / "emptied", 0)
+        (pool,) = (each["pool"]["id"] for each in answer(c, "layout", "status")["pools"]
+                   if each["pool"]["copies"] == 1)
+        model = {name: (old / name).read_bytes() for name in sizes}
+        c.cairn("layout", "set", old, "--copies", 3)
+        with (open(c.mounts[1] / "old/empty", "rb", buffering=0) as reader,
+              open(old / "busy", "ab", buffering=0) as writer):
+            def append_and_look():
+                model["busy"] += b"x"
+                writer.write(b"x")
+                os.fsync(writer)
+                return answer(c, "layout", "apply", old, "--dry-run")["is_settled"]
+
+            c.cairn("layout", "apply", old)
+            wait_until(append_and_look, 90, "the moves to end")
+            os.truncate(old / "emptied later", 0)
+            model["emptied later"] = b""
+            wait_until(lambda: c.cairn("pool", "rm", pool, check=False).returncode == 0, 30,
+                       "the disks to report that the pool is empty")
+            assert not where(c, old / "inline").get("chunks"), "it is still inline"
+            for name in sizes:
+                tail = os.urandom(MIB)
+                backup_test.write_at(old / name, len(model[name]), tail)
+                assert (c.mounts[1] / "old" / name).read_bytes() == model[name] + tail, name
+                assert len(where(c, old / name)["chunks"][0]["members"]) == 3, name
+            assert reader.readall() == (old / "empty").read_bytes()
 
 
 def files_in_use_move_between_copies_and_parts():
@@ -393,8 +433,9 @@ def six_disks_of_one_gibibyte_take_three_as_one_file():
     load(1)
 
 
-def restore_after(prepare, change):
-    """Restores the backup that `prepare` saves, after `change` has moved the files."""
+def restore_after(prepare, change, changed=()):
+    """Restores the backup that `prepare` saves, after `change` has moved the files, and has
+    modified those in `changed`."""
     with hand_made_cluster(metaservers=1, chunkservers=3) as c:
         cold = c.mount / "cold"
         cold.mkdir()
@@ -413,8 +454,10 @@ def restore_after(prepare, change):
         restored = run(binaries() / "cairn", "meta", "backup", "restore", c.root / "saved",
                        "--meta", f"{c.frames[1]}/{c.grpc[1].split(':')[1]}", "--tls-dir",
                        c.directory / "tls", check=False)
-        affected = re.findall(r"^\d+ +\d+ +(\d+) +(\d+) +(\d+) ", restored.stdout, re.MULTILINE)
-        assert set(affected) == {("0", "0", "0")}, restored  # They are only unverified.
+        rows = re.findall(r"(?m)^\d+ +\d+ +(\d+ +\d+ +\d+) +\d+ +/(.*)", restored.stdout)
+        more_than_unverified = {path for counts, path in rows if set(counts.split()) != {"0"}}
+        assert rows and more_than_unverified == set(changed), restored
+        digests = {path: digest for path, digest in digests.items() if str(path) not in changed}
         accept = re.search(r"--accept (\d+)", restored.stdout)
         backup_test.backup(c, "confirm", *(("--accept", accept[1]) if accept else ()))
         mount = backup_test.mount_again(c)
@@ -428,9 +471,10 @@ def restore_after(prepare, change):
 
 def a_backup_from_before_the_pool_and_two_moves_is_restored():
     def move_twice(c, cold):
+        os.truncate(cold / "unshared", 29 * MIB)  # No whole chunk goes.
         apply(c, cold, "--copies", 2)
         apply(c, cold, "--code", "4+2")
-    restore_after(lambda c, cold, save: save(), move_twice)
+    restore_after(lambda c, cold, save: save(), move_twice, changed=["cold/unshared"])
 
 
 def a_backup_from_the_middle_of_a_move_is_restored():
@@ -456,6 +500,7 @@ if __name__ == "__main__":
          lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained,
          overwriting_a_lost_chunk_repairs_the_file,
          open_and_unsynced_files_survive_the_removal_of_their_former_pool,
+         files_without_chunks_leave_their_former_pool,
          files_in_use_move_between_copies_and_parts, idle_files_move_by_themselves_unless_paused,
          data_that_another_tree_keeps_stays_safe, cp_shares_coded_data_only_within_the_same_layout,
          six_disks_of_one_gibibyte_take_three_as_many_files,

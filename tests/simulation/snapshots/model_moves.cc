@@ -94,9 +94,9 @@ ErrorCode ModelMoves::PlaceLayer(InodeId layer, const v1::PoolPlace& place) {
 
 ErrorCode ModelMoves::MergeLayers(InodeId highest, InodeId lowest, const v1::PoolPlace& place) {
   v1::LayerCommand::Step step;
-  step.set_kind(v1::LayerCommand::PLACE_LAYER);
+  step.set_kind(v1::LayerCommand::MERGE_LAYERS);
   step.set_id(highest.value);
-  step.set_cursor(lowest.value);
+  step.set_lowest_layer(lowest.value);
   *step.mutable_place() = place;
   return Run(step);
 }
@@ -110,10 +110,7 @@ void ModelMoves::MergeAnyLayers(InodeId file) {
   const std::vector<InodeId> layers = ListLayers(file);
   if (layers.size() < 2) return;
   const InodeId highest = world_.random.Chance(700) ? layers.front() : world_.OneOf(layers);
-  if (MergeLayers(highest, world_.OneOf(layers), DestinationOf(world_.Inode(file))) ==
-      ErrorCode::kOk) {
-    ++world_.counts["forced merges"];
-  }
+  MergeLayers(highest, world_.OneOf(layers), DestinationOf(world_.Inode(file)));
 }
 
 void ModelMoves::ApplyLayout(InodeId directory, InodeId file) {
@@ -198,6 +195,8 @@ bool ModelMoves::IsShared(InodeId file) const {
 
 bool ModelMoves::LiesInDestination(InodeId file) const {
   const v1::InodeRecord record = world_.Inode(file);
+  const bool has_top = TopLayerOf(file, record.file()) != InodeId();
+  if (has_top && !IsSamePlace(record.file().layout(), WritePlaceOf(record.file()))) return false;
   return std::ranges::all_of(
       ListLayerSpans(world_.rows, file, record.file()).value(), [&](const LayerSpan& span) {
         return span.runs.empty() || LiesIn(span.layout, DestinationOf(record));

@@ -62,7 +62,7 @@ TEST(SnapshotSimulation, EverySnapshotAndCloneEqualsAFullCopy) {
   }
   for (const char* what :
        {"BEGIN_MOVE", "ADVANCE_MOVE", "END_MOVE", "PLACE_FILE", "PLACE_LAYER", "FILE_DUE",
-        "POSTPONE_FILE", "LAYER_DUE", "redirected moves", "forced merges", "moves of coded layers",
+        "POSTPONE_FILE", "LAYER_DUE", "redirected moves", "MERGE_LAYERS", "moves of coded layers",
         "moves with several sources", "files in their destination"}) {
     EXPECT_GE(counts[what], seeds / 10) << what;
   }
