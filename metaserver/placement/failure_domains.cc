@@ -41,6 +41,21 @@ std::string NoName(const PlacementTarget& /*disk*/) {
   return "";
 }
 
+// A host with fewer disks than parts puts several on a disk. That counts as several smaller disks.
+std::vector<DiskRoom> SplitDisksForParts(const std::vector<DiskRoom>& disks, uint32_t parts) {
+  const std::vector<std::vector<DiskRoom>> hosts = SplitBy(disks, HostName);
+  if (hosts.size() <= 1) return disks;
+  const size_t parts_of_host = (parts + hosts.size() - 1) / hosts.size();
+  std::vector<DiskRoom> pieces;
+  for (const std::vector<DiskRoom>& host : hosts) {
+    const size_t count = (parts_of_host + host.size() - 1) / host.size();
+    for (const DiskRoom& each : host) {
+      pieces.insert(pieces.end(), count, {each.disk, each.bytes / static_cast<double>(count)});
+    }
+  }
+  return pieces;
+}
+
 // Returns the largest value up to `most` that fits. Smaller ones fit too.
 template <typename Fits>
 double LargestThatFits(double most, const Fits& fits) {
@@ -134,7 +149,7 @@ absl::flat_hash_map<ServerId, double> FailureDomains::EvenBytes(
   return even;
 }
 
-// Several parts may share a disk, which then counts as one copy of a larger size.
+// On a single host, parts that share a disk count as one copy of a larger size.
 uint64_t SpaceForFiles(std::span<const PlacementTarget* const> disks, const v1::Pool& pool,
                        uint64_t PlacementTarget::* bytes) {
   std::vector<DiskRoom> rooms;
@@ -142,8 +157,9 @@ uint64_t SpaceForFiles(std::span<const PlacementTarget* const> disks, const v1::
   for (const PlacementTarget* disk : disks)
     rooms.push_back({disk, static_cast<double>(disk->*bytes)});
   const CodeGeometry code = GeometryOf(pool.code());
+  if (code.is_coded()) rooms = SplitDisksForParts(rooms, code.parts());
   const uint32_t pieces =
-      std::min(std::max(code.parts(), pool.copies()), static_cast<uint32_t>(disks.size()));
+      std::min(std::max(code.parts(), pool.copies()), static_cast<uint32_t>(rooms.size()));
   double space = FailureDomains(rooms).RoomForFiles(std::max(pieces, 1U));
   if (code.is_coded()) space *= static_cast<double>(pieces * code.data_parts) / code.parts();
   // No sum of sizes that disks have told may exceed the result's type.

@@ -36,6 +36,21 @@ TEST_F(FailureDomainsTest, FilesFindAllRoomUnlessTheCopiesMustStayApart) {
   EXPECT_NEAR(Hosts({{100}, {300}}).RoomForFiles(3), 100, 1);
 }
 
+TEST_F(FailureDomainsTest, TheSmallestHostLimitsACodeThatNeedsEveryHost) {
+  Hosts({{100}, {100, 100, 100}, {100}});
+  std::vector<const PlacementTarget*> disks;
+  for (PlacementTarget& disk : disks_) {
+    disk.available_bytes = 1000;
+    disks.push_back(&disk);
+  }
+  v1::Pool pool;
+  pool.set_copies(1);
+  pool.mutable_code()->set_data_parts(4);
+  pool.mutable_code()->set_parity_parts(2);
+  const uint64_t space = SpaceForFiles(disks, pool, &PlacementTarget::available_bytes);
+  EXPECT_NEAR(static_cast<double>(space), 2000, 3);
+}
+
 TEST_F(FailureDomainsTest, EvenBytesFollowTheRoom) {
   const auto even = Hosts({{100}, {200}, {300}, {400}}).EvenBytes({{1, 100}, {2, 200}});
   EXPECT_NEAR(even.at(ServerId(1)), 50, 0.1);
