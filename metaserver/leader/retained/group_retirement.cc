@@ -59,11 +59,10 @@ std::set<PgId> FindLostGroups(const MapSnapshot& map) {
   return lost;
 }
 
-// A file without layers uses no group until a write gives it a top, which follows its placement.
+// Frozen layers have rows of their own, and the next top layer follows the file's placement.
 uint32_t PoolOfLayout(const v1::FileMap& file) {
-  const bool has_no_layers =
-      file.has_layers() && file.layers().top() == 0 && file.layers().base() == 0;
-  return has_no_layers ? WritePlaceOf(file).pool() : file.layout().pool();
+  const bool has_top = !file.has_layers() || file.layers().top() != 0;
+  return has_top ? file.layout().pool() : WritePlaceOf(file).pool();
 }
 
 Status CheckPoolIsUnused(const ReadView& view, PoolId pool,

@@ -33,12 +33,17 @@ Result<PoolId> PoolFor(v1::Pool wanted, MetadataTransaction& txn) {
   if (!first) return Fail(ErrorCode::kInternal, "pool {} does not exist", kDefaultPool);
   for (PoolId id = kDefaultPool;; id = PoolId(id.value + 1)) {
     ASSIGN_OR_RETURN(const auto pool, LoadRow<v1::Pool>(txn, schema::PoolKey(id)));
-    if (pool && IsSameKindOfPool(*pool, wanted)) return id;
-    if (pool) continue;
-    wanted.set_id(id.value);
-    wanted.set_min_active(DefaultMinActive(wanted.copies()));
-    wanted.set_chunk_size(first->chunk_size());
-    wanted.set_generation(1);
+    if (pool && !IsSameKindOfPool(*pool, wanted)) continue;
+    if (pool && !pool->is_removed()) return id;
+    if (pool) {
+      wanted = *pool;
+      wanted.clear_is_removed();
+    } else {
+      wanted.set_id(id.value);
+      wanted.set_min_active(DefaultMinActive(wanted.copies()));
+      wanted.set_chunk_size(first->chunk_size());
+      wanted.set_generation(1);
+    }
     txn.Put(schema::PoolKey(id), wanted);
     txn.mutable_state().set_map_version(txn.state().map_version() + 1);
     return id;
