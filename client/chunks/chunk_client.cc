@@ -198,6 +198,10 @@ bool ChunkClient::PrepareRetry(ChunkFile& file, const FailedTry& failure, Deadli
   } else if (const Status map = map_->Refresh(failure.failed, file.LayoutForRead(0), deadline);
              !map.ok()) {
     LOG_DEBUG("could not fetch the cluster map cause=\"{}\"", map);
+  } else if (IsOutage(code) && map_->HasSeveralPools()) {
+    // The file may have moved, and no disk of its former pool is left to refuse the token.
+    constexpr Duration kTokenRecheck = std::chrono::seconds(3);
+    RenewTokens(*metadata_, file, failure.began + -kTokenRecheck, deadline);
   }
   return true;
 }

@@ -176,10 +176,14 @@ class ChunkClient {
   Result<Target> RouteTo(v1::ChunkAddress address, v1::Layout layout, Deadline deadline);
   // A write goes to the top layer. Anything else goes to the highest layer that may have the chunk.
   Result<Target> FindTarget(ChunkFile& file, uint32_t index, TokenUse use, Deadline deadline);
+  struct SyncTimes {
+    BootTime began;
+    Deadline deadline;
+  };
   // Returns the group that has taken the own writes, and all others that may have unsynced ones.
   Result<absl::InlinedVector<SyncTarget, 1>> FindSyncTargets(ChunkFile& file, uint32_t index,
                                                              WritePlace place, Epoch oldest,
-                                                             Deadline deadline);
+                                                             SyncTimes times);
   // Returns one read, or one for each cell of a coded chunk.
   Result<absl::InlinedVector<PlannedRead, 1>> PlanReads(Target target, uint64_t offset,
                                                         size_t length, bool must_exist) const;

@@ -75,6 +75,16 @@ struct SharedSync {
   }
 };
 
+// Returns whether the token knows of no layer there that may have the chunk.
+bool HasLeft(const FileTokens::Places* places, uint32_t index, WritePlace place) {
+  if (places == nullptr || (places->has_top && WritePlace::Of(places->layout) == place))
+    return false;
+  return std::ranges::none_of(places->bases, [&](const v1::BaseLayer& base) {
+    return CountsForChunk(base, index) &&
+           WritePlace::Of(LayoutIn(base.place(), places->layout)) == place;
+  });
+}
+
 // Takes the first files, as long as they share a session and their chunks fit into one request.
 std::vector<FileSync*> TakeFilesToSync(std::deque<FileSync*>& waiting) {
   std::vector<FileSync*> taken;
@@ -94,7 +104,8 @@ std::vector<FileSync*> TakeFilesToSync(std::deque<FileSync*>& waiting) {
 // A layer may have been frozen with writes of any mount that are not on disk yet. A coded one has
 // been synced by its move.
 Result<absl::InlinedVector<ChunkClient::SyncTarget, 1>> ChunkClient::FindSyncTargets(
-    ChunkFile& file, uint32_t index, WritePlace place, Epoch oldest, Deadline deadline) {
+    ChunkFile& file, uint32_t index, WritePlace place, Epoch oldest, SyncTimes times) {
+  const Deadline deadline = times.deadline;
   ASSIGN_OR_RETURN(Access access, GetAccess(file, index, TokenUse::kSync, deadline));
   const WritePlace top = WritePlace::Of(access.layout);
   absl::InlinedVector<std::pair<WritePlace, Epoch>, 2> places;
@@ -102,11 +113,14 @@ Result<absl::InlinedVector<ChunkClient::SyncTarget, 1>> ChunkClient::FindSyncTar
     const auto is_same = [&](const auto& known) { return known.first == each; };
     if (std::ranges::none_of(places, is_same)) places.emplace_back(each, epoch);
   };
-  // A move has synced the writes to a pool that is gone, unless they were lost before it.
-  const v1::Layout written = place.ApplyTo(access.layout);
-  const bool has_moved = place != WritePlace() && place != top && map_->IsRetired(written, index) &&
-                         oldest >= map_->GetPowerLoss(written, index);
-  if (oldest != kNoOwnWrite && !has_moved) add(place == WritePlace() ? top : place, oldest);
+  if (place == WritePlace()) place = top;
+  if (oldest != kNoOwnWrite && HasLeft(access.places.get(), index, place)) {
+    // Its move has synced the writes, unless they were lost before. Their disks may be gone.
+    const v1::Layout written = place.ApplyTo(access.layout);
+    RETURN_IF_ERROR(map_->Refresh(times.began, written, deadline));
+    if (oldest >= map_->GetPowerLoss(written, index)) oldest = kNoOwnWrite;
+  }
+  if (oldest != kNoOwnWrite) add(place, oldest);
   if (access.places == nullptr || access.places->has_top) add(top, kNoOwnWrite);
   if (access.places != nullptr) {
     for (const v1::BaseLayer& base : access.places->bases) {
@@ -118,8 +132,15 @@ Result<absl::InlinedVector<ChunkClient::SyncTarget, 1>> ChunkClient::FindSyncTar
   }
   absl::InlinedVector<SyncTarget, 1> targets;
   for (const auto& [each, epoch] : places) {
-    ASSIGN_OR_RETURN(Target target, RouteTo(access.address, each.ApplyTo(access.layout), deadline));
-    targets.push_back({std::move(target), epoch});
+    const v1::Layout layout = each.ApplyTo(access.layout);
+    Result<Target> target = RouteTo(access.address, layout, deadline);
+    // The map that shows the pool as removed may have come only now.
+    if (!target && map_->IsRetired(layout, index) && !HasLeft(access.places.get(), index, each) &&
+        !file.tokens().WasAnsweredSince(times.began)) {
+      return Fail(ErrorCode::kTokenRefused, "inode {} has left a removed pool", file.id());
+    }
+    RETURN_IF_ERROR(target);
+    targets.push_back({*std::move(target), epoch});
   }
   return targets;
 }
@@ -130,12 +151,13 @@ Status ChunkClient::SyncOnce(ChunkFile& file, SyncOutcome& outcome, Deadline dea
   absl::flat_hash_map<const Channel*, size_t> batch_of;
   UnsyncedChunks later;
   size_t taken = 0;
+  const SyncTimes times{SystemClock().Now(), deadline};
   for (const auto& [place, runs] : outcome.left.places()) {
     for (const auto& [first, run] : runs) {
       uint64_t index = first;
       for (; index < run.end && taken < kMostChunksInSync; ++index, ++taken) {
         ASSIGN_OR_RETURN(auto targets, FindSyncTargets(file, static_cast<uint32_t>(index), place,
-                                                       run.oldest, deadline));
+                                                       run.oldest, times));
         for (auto& [target, oldest] : targets) {
           const std::shared_ptr<Channel> channel = ChannelTo(target.route);
           auto [it, added] = batch_of.try_emplace(channel.get(), batches.size());
@@ -204,12 +226,13 @@ std::vector<FileSync*> ChunkClient::SyncTogether(const std::vector<FileSync*>& f
     shared->channel = ChannelTo(each.target.route);
     shared->Add(sync, std::move(each.target.address), each.oldest);
   };
+  const SyncTimes times{SystemClock().Now(), deadline};
   const auto add = [&](FileSync* sync) -> Status {
     for (const auto& [place, runs] : sync->outcome.left.places()) {
       for (const auto& [first, run] : runs) {
         for (uint64_t index = first; index < run.end; ++index) {
           ASSIGN_OR_RETURN(auto targets, FindSyncTargets(*sync->file, static_cast<uint32_t>(index),
-                                                         place, run.oldest, deadline));
+                                                         place, run.oldest, times));
           for (SyncTarget& each : targets) add_target(sync, std::move(each));
         }
       }
@@ -254,14 +277,18 @@ void ChunkClient::SyncFiles(std::vector<FileSync>& files, Deadline deadline) {
     const std::vector<FileSync*> taken = TakeFilesToSync(waiting);
     const std::vector<FileSync*> failed = SyncTogether(taken, deadline);
     if (failed.size() < taken.size()) backoff = Backoff();
-    const FileSync* away = nullptr;
-    for (FileSync* sync : failed) {
-      if (IsOutage(sync->outcome.status.code())) away = sync;
-      away == sync ? waiting.push_back(sync) : alone.push_back(sync);
-    }
-    if (away == nullptr) continue;
+    std::vector<FileSync*> away;
+    for (FileSync* sync : failed)
+      (IsOutage(sync->outcome.status.code()) ? away : alone).push_back(sync);
+    if (away.empty()) continue;
+    waiting.insert(waiting.end(), away.begin(), away.end());
     if (!backoff.Sleep(deadline)) break;
-    PrepareRetry(*away->file, {away->outcome.status, began, SystemClock().Now()}, deadline);
+    const BootTime now = SystemClock().Now();
+    const Deadline prepared = Earlier(deadline, kLongestRefresh);
+    for (const FileSync* sync : away) {
+      if (!prepared.Passed())
+        PrepareRetry(*sync->file, {sync->outcome.status, began, now}, prepared);
+    }
   }
   for (FileSync* sync : alone) {
     if (deadline.Passed()) {

@@ -142,6 +142,11 @@ PgId ClusterMapCache::GetGroup(const v1::Layout& layout, uint32_t index) const {
   return pool == pools_.end() ? PgId() : GroupOf(layout, pool->second, index).value_or(PgId());
 }
 
+bool ClusterMapCache::HasSeveralPools() const {
+  absl::MutexLock lock(&mu_);
+  return pools_.size() > 1;
+}
+
 bool ClusterMapCache::IsRetired(const v1::Layout& layout, uint32_t index) const {
   if (!has_retired_groups_) return false;
   const PgId id = GetGroup(layout, index);

@@ -65,6 +65,7 @@ class ClusterMapCache {
   Epoch GetPowerLoss(const v1::Layout& layout, uint32_t index) const;
   // Returns whether the chunk's group was retired, because no file had data in it any more.
   bool IsRetired(const v1::Layout& layout, uint32_t index) const;
+  bool HasSeveralPools() const;
   bool has_retired_groups() const { return has_retired_groups_; }
   uint64_t power_losses() const { return power_losses_; }  // As in ListenResponse.
   // Fetches the map if it lacks the layout's groups.

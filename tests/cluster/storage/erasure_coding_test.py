@@ -260,6 +260,8 @@ def open_and_unsynced_files_survive_the_removal_of_their_former_pool():
             expected = reader.readall()
             writer.write(expected)
             (old / "closed").write_bytes(expected)
+            user("clone", old / "large", old / "clone")
+            digests[old / "clone"] = digests[old / "large"]
             apply(c, old, "--copies", 3)
             wait_until(lambda: c.cairn("pool", "rm", pool, check=False).returncode == 0, 30,
                        "the disks to report that the pool is empty")
@@ -269,6 +271,31 @@ def open_and_unsynced_files_survive_the_removal_of_their_former_pool():
         user("sync", c.mount)
         assert uncached(old / "unsynced") == uncached(old / "closed") == digests[old / "large"]
         assert_digests(digests)
+        apply(c, old, "--copies", 1)  # The pool comes back.
+        assert_digests(digests)
+
+
+def files_that_have_moved_need_no_disk_of_their_former_pool():
+    with cluster(meta=1, chunkservers=4, mounts=2) as c:
+        for number in range(1, 5):
+            c.cairn("disk", "set", server_id(c, number), "--class", "ssd" if number == 1 else "hdd")
+        old = c.mount / "old"
+        old.mkdir()
+        c.cairn("layout", "set", old, "--copies", 1, "--class", "ssd", "--less-safe")
+        data = os.urandom(MIB)
+        (old / "closed").write_bytes(data)
+        with (open(c.mounts[1] / "old/closed", "rb", buffering=0) as reader,
+              open(old / "open", "wb", buffering=0) as writer):
+            assert reader.readall() == data
+            writer.write(data)
+            apply(c, old, "--copies", 3, "--class", "hdd")
+            c.kill("chunk", 1)
+            os.fsync(writer)
+            os.posix_fadvise(reader.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            assert os.pread(reader.fileno(), MIB, 0) == data
+            user("sync", c.mount)
+            writer.write(data)
+        assert (c.mounts[1] / "old/open").read_bytes() == data + data
 
 
 def files_without_chunks_leave_their_former_pool():
@@ -500,6 +527,7 @@ if __name__ == "__main__":
          lost_and_corrupt_parts_are_rebuilt_and_a_disk_is_drained,
          overwriting_a_lost_chunk_repairs_the_file,
          open_and_unsynced_files_survive_the_removal_of_their_former_pool,
+         files_that_have_moved_need_no_disk_of_their_former_pool,
          files_without_chunks_leave_their_former_pool,
          files_in_use_move_between_copies_and_parts, idle_files_move_by_themselves_unless_paused,
          data_that_another_tree_keeps_stays_safe, cp_shares_coded_data_only_within_the_same_layout,
