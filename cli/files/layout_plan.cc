@@ -41,6 +41,10 @@ bool LowersTolerance(const v1::PoolStatus& from, const v1::PoolStatus& to) {
                                 to.tolerance().disks() < from.tolerance().disks());
 }
 
+uint32_t CountSpareCopies(const v1::Pool& pool) {
+  return pool.has_code() ? pool.code().parity_parts() : pool.copies() - 1;
+}
+
 // Space that a transfer frees is not set off against the others, which may run first.
 uint64_t GrowthOfTransfer(const v1::Pool& from, const v1::Pool& to, uint64_t size_bytes) {
   const bool shares_disks =
@@ -105,7 +109,14 @@ uint64_t SumTransferBytes(const v1::ApplyLayoutResponse& walk) {
 Status CheckPlanTolerance(const LayoutPlan& plan) {
   for (const v1::PoolTransfer& transfer : plan.walk.transfers()) {
     ASSIGN_OR_RETURN(const TransferPools pools, FindTransferPools(plan.status, transfer));
-    if (!LowersTolerance(*pools.from, *pools.to)) continue;
+    if (!LowersTolerance(*pools.from, *pools.to)) {
+      // A source that is degraded just now must not make a weaker layout look equal.
+      if (CountSpareCopies(pools.to->pool()) >= CountSpareCopies(pools.from->pool())) continue;
+      return Status::Error(ErrorCode::kNotEmpty,
+                           "moving from {} to {} lowers the redundancy; --less-safe allows that",
+                           NumberedPoolText(pools.from->pool()),
+                           NumberedPoolText(pools.to->pool()));
+    }
     return Status::Error(ErrorCode::kNotEmpty,
                          "moving from {} to {} lowers the fault tolerance from {} to {}; "
                          "--less-safe allows that",

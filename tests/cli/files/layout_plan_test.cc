@@ -50,6 +50,12 @@ TEST(LayoutPlanTest, AnUnreadableOrUnknownTargetIsRefused) {
   EXPECT_EQ(CheckPlanTolerance(PlanWithMove(1, 9, 1)).code(), ErrorCode::kUnavailable);
 }
 
+TEST(LayoutPlanTest, FewerCopiesAreRefusedAlsoWhileTheSourceIsDegraded) {
+  LayoutPlan plan = PlanWithMove(1, 3, 1);
+  for (v1::PoolStatus& pool : *plan.status.mutable_pools()) pool.clear_tolerance();
+  EXPECT_EQ(CheckPlanTolerance(plan).code(), ErrorCode::kNotEmpty);
+}
+
 TEST(LayoutPlanTest, OnSharedDisksOnlyTheDifferenceHasToFit) {
   EXPECT_TRUE(CheckPlanSpace(PlanWithMove(1, 2, 100000)).ok());
   EXPECT_TRUE(CheckPlanSpace(PlanWithMove(2, 1, 2048)).ok());
