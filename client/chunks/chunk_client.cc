@@ -165,11 +165,17 @@ Result<ChunkClient::Target> ChunkClient::RouteTo(v1::ChunkAddress address, v1::L
 
 Result<ChunkClient::Target> ChunkClient::FindTarget(ChunkFile& file, uint32_t index, TokenUse use,
                                                     Deadline deadline) {
+  const BootTime began = SystemClock().Now();
   ASSIGN_OR_RETURN(Access access, GetAccess(file, index, use, deadline));
   if (access.places != nullptr && use != TokenUse::kWrite) {
     access.layout = access.places->ForRead(index);
   }
-  return RouteTo(std::move(access.address), std::move(access.layout), deadline);
+  Result<Target> target = RouteTo(std::move(access.address), access.layout, deadline);
+  // The map that shows the pool as removed may have come only now.
+  if (!target && map_->IsRetired(access.layout, index) && !file.tokens().WasAnsweredSince(began)) {
+    return Fail(ErrorCode::kTokenRefused, "inode {} has left a removed pool", file.id());
+  }
+  return target;
 }
 
 Status ChunkClient::RefetchFile(ChunkFile& file, Deadline deadline) {

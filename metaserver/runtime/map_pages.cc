@@ -96,6 +96,7 @@ void AddRoute(const v1::PlacementGroup& group, v1::ClusterMap& page) {
   route.set_pool(group.pool());
   route.set_epoch(group.epoch());
   route.set_lost(group.lost());
+  route.set_is_retired(group.is_retired());
   route.set_power_lost_epoch(group.power_lost_epoch());
   for (const v1::Member& member : group.members()) {
     if (member.state() != v1::MEMBER_ACTIVE) continue;

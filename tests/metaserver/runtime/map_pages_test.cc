@@ -162,6 +162,16 @@ TEST_F(MapPagesTest, OlderReleasesGetOneMessage) {
   EXPECT_EQ(MapForMount(map_, {}, kTinyPages)->groups_size(), 40);
 }
 
+TEST_F(MapPagesTest, AMountCanTellARetiredGroupFromALostOne) {
+  Build(3, 1);
+  v1::PlacementGroup group = *map_.FindGroup(PgId(1));
+  group.set_lost(true);
+  group.set_is_retired(true);
+  group.set_changed_at(++map_.version);
+  map_.PutGroup(group);
+  EXPECT_TRUE(MapForMount(map_, {})->groups(0).is_retired());
+}
+
 TEST_F(MapPagesTest, NothingIsAddedThatTheClusterCouldNotCarry) {
   Build(3, 10);
   map_.cluster_version = kLargeMapClusterVersion - 1;
