@@ -93,7 +93,8 @@ Status CheckPoolIsUnused(const ReadView& view, PoolId pool,
   };
   RETURN_IF_ERROR(ScanRows<v1::LayerRecord>(view, schema::kLayerPrefix, look));
   if (!user) return OkStatus();
-  const std::string path = PathOfHolder(PastView(view), *user);
+  std::string path = PathOfHolder(PastView(view), *user);
+  if (path == "...") path = fmt::format("inode {}, which was removed but is still open", user->id);
   return Status::Error(ErrorCode::kNotEmpty, "pool {} is used by {}", pool,
                        path.empty() ? "/" : path);
 }
