@@ -4,6 +4,7 @@
 
 #include "common/cluster_version.h"
 #include "common/database_files.h"
+#include "common/printable.h"
 #include "metaserver/machine/cluster/operations.h"
 #include "metaserver/machine/locks/locked_file.h"
 #include "metaserver/machine/quotas/quota_keeper.h"
@@ -11,6 +12,7 @@
 #include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/extenders.h"
+#include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -90,6 +92,38 @@ Status CutItsFiles(SessionId session, const std::vector<InodeId>& written,
   return OkStatus();
 }
 
+// Returns the end of the path, after "...", if all of it is too long or unknown.
+std::string PathOfWrittenFile(const ReadView& view, InodeId file) {
+  constexpr size_t kMaxEventPathBytes = 255;
+  std::string path;
+  AncestorWalk at(view, file);
+  for (; at && at.id() != kRootInode; at.Up()) {
+    const std::optional<v1::InodeRecord> row = at.FindInode().value_or(std::nullopt);
+    if (!row || row->name().empty()) break;
+    const std::string name = "/" + Printable(row->name(), kMaxEventPathBytes - 1);
+    if (path.size() + name.size() > kMaxEventPathBytes) break;
+    path.insert(0, name);
+  }
+  if (path.empty()) return fmt::format("<inode {}>", file);
+  return at.id() == kRootInode ? path : "..." + path;
+}
+
+// A thousand events must fit into one reply. The change feed lists all files, as abandoned.
+void NameWrittenFiles(const ReadView& view, const std::vector<InodeId>& written,
+                      v1::EventRecord& event) {
+  constexpr int kMaxEventPaths = 16;
+  constexpr size_t kMaxBytesOfEventPaths = 2048;
+  *event.mutable_text() += fmt::format("; it was writing {} {}", written.size(),
+                                       written.size() == 1 ? "file" : "files");
+  size_t bytes = 0;
+  for (const InodeId file : written) {
+    std::string path = PathOfWrittenFile(view, file);
+    bytes += path.size();
+    if (event.paths_size() == kMaxEventPaths || bytes > kMaxBytesOfEventPaths) break;
+    event.add_paths(std::move(path));
+  }
+}
+
 v1::EventRecord ShutOutEvent(const v1::SessionRecord& session, const MetadataTransaction& txn) {
   const std::string text =
       fmt::format(fmt::runtime(EventWording(
@@ -112,7 +146,10 @@ void ShutOut(const v1::SessionRecord& session, const std::vector<InodeId>& writt
   for (const InodeId inode : written) fence.add_written(inode.value);
   txn.Put(schema::FenceKey(fence.sequence()), fence);
   txn.mutable_state().set_next_fence(fence.sequence());
-  AddEvent(ShutOutEvent(session, txn), time, txn);
+  v1::EventRecord event = ShutOutEvent(session, txn);
+  if (!written.empty() && txn.state().cluster_version() >= kSharedHostsClusterVersion)
+    NameWrittenFiles(txn, written, event);
+  AddEvent(event, time, txn);
 }
 
 }  // namespace

@@ -1,3 +1,4 @@
+#include "common/cluster_version.h"
 #include "tests/metaserver/machine/apply/namespace.h"
 
 namespace cairn::testing {
@@ -56,6 +57,21 @@ TEST_P(CloseSessionTest, RuleL1OneThatWasSilentIsShutOutOnce) {
   EXPECT_EQ(fs_.State().next_fence(), 1u);
   EXPECT_EQ(fs_.Find<v1::EventRecord>(schema::EventKey(1))->code(), "SESSION_SHUT_OUT");
   EXPECT_EQ(fs_.State().next_event(), 1u);
+}
+
+TEST_P(CloseSessionTest, TheEventNamesTheFirstFilesThatWereBeingWritten) {
+  const uint64_t session = fs_.OpenSession("mount");
+  fs_.InSession(session);
+  for (int i = 0; i < 20; ++i) fs_.MakeFile(fmt::format("/file{}", i));
+  v1::Command command;
+  command.mutable_close_session()->set_session(session);
+  command.mutable_close_session()->set_fence(true);
+  ASSERT_EQ(fs_.Run(command), Code::kOk);
+  const v1::EventRecord event =
+      fs_.Find<v1::EventRecord>(schema::EventKey(1)).value_or(v1::EventRecord());
+  const bool has_paths = fs_.State().cluster_version() >= kSharedHostsClusterVersion;
+  EXPECT_EQ(event.text().ends_with("it was writing 20 files"), has_paths);
+  EXPECT_EQ(event.paths_size(), has_paths ? 16 : 0);
 }
 
 TEST_P(CloseSessionTest, OneThatEndsItselfNeedsNoFence) {
