@@ -55,7 +55,7 @@ cairn_library(cairn_cli
     monitoring/events.cc monitoring/fsck.cc monitoring/fsck_ranges.cc monitoring/health.cc monitoring/log_level.cc
     monitoring/status.cc monitoring/top.cc
     mounts/export_verbs.cc mounts/lock_break.cc mounts/lock_ls.cc mounts/lock_target.cc
-    mounts/mount.cc mounts/mount_places.cc mounts/mount_texts.cc mounts/session_evict.cc
+    mounts/mount.cc mounts/mount_upgrade.cc mounts/mount_places.cc mounts/mount_texts.cc mounts/session_evict.cc
     mounts/resume.cc mounts/session_ls.cc mounts/umount.cc mounts/umount_helper.cc
     files/mount_sync.cc mounts/sync.cc
     output/interruption.cc output/output.cc output/progress_line.cc output/progress_report.cc

@@ -101,6 +101,7 @@ constexpr std::string_view kCommandExamples[] = {
     "cairn meta transfer-leader 2 --wait",
     "cairn mount :/projects /mnt/projects -o ro",
     "cairn mount /mnt/cairn --print-fstab",
+    "cairn mount --upgrade /mnt/cairn",
     "cairn pool ls",
     "cairn pool set --min-active 2",
     "cairn pool set --class hdd --wait",

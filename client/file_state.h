@@ -106,6 +106,19 @@ class FileHandle final : public OpenFile {
         opener_{who.uid, who.gid, who.groups},
         errors_at_open_(file_->writer().ErrorCursorForNewHandle()),
         errors_seen_(errors_at_open_) {}
+  FileHandle(FileStatePtr file, const Identity& who, const v1::SavedDescriptor& saved)
+      : OpenFile(file->id(), file->session(), saved.flags()),
+        file_(std::move(file)),
+        opener_(who),
+        errors_at_open_(saved.errors_at_open()),
+        errors_seen_(saved.errors_seen()),
+        errors_shown_(saved.errors_shown()) {}
+  // REQUIRES: no call is using the handle.
+  void SaveErrorCursors(v1::SavedDescriptor& saved) const {
+    saved.set_errors_at_open(errors_at_open_);
+    saved.set_errors_seen(errors_seen_);
+    saved.set_errors_shown(errors_shown_);
+  }
   // Every OpenFile that a mount hands out is a FileHandle.
   static FileHandle& Of(const OpenFilePtr& file) { return static_cast<FileHandle&>(*file); }
 

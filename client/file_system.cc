@@ -14,6 +14,7 @@
 #include "client/chunks/token_renewal.h"
 #include "client/file_operations.h"
 #include "client/file_reopener.h"
+#include "client/handover.h"
 #include "client/inline_journals.h"
 #include "client/inode_pins.h"
 #include "client/interrupted_jobs.h"
@@ -101,7 +102,7 @@ ChannelOptions ChannelOptionsFor(const MountOptions& options, ConnectFailures& t
 
 SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_full,
                                  const ConnectFailures* troubles, ActivitySource activity,
-                                 ChunkClient* chunks) {
+                                 ChunkClient* chunks, std::string client_id) {
   SessionOptions session;
   session.write_delay = [chunks] {
     if (chunks->IsLinkBusy()) return WriteDelay::kDrainsBacklog;
@@ -113,8 +114,7 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
   session.tls = options.transport.tls.get();
   session.near_full = near_full;
   session.silence_clock = options.silence_clock;
-  // The same id resumes a session. Only the process that has its buffers and locks may do that.
-  session.client_id = RandomHex(16);
+  session.client_id = std::move(client_id);
   session.host = HostName();
   session.place = options.place;
   session.hard = options.transport.hard;
@@ -126,9 +126,20 @@ SessionOptions SessionOptionsFor(const MountOptions& options, NearFull* near_ful
 
 class Mount final : public MountedFileSystem {
  public:
-  Mount(MountOptions options, const CacheLimits& limits, ActivitySource activity);
+  // The same client id resumes a session. Only who has its buffers and locks may do that.
+  Mount(MountOptions options, const CacheLimits& limits, ActivitySource activity,
+        std::string client_id);
   ~Mount() override;
   Status Start();
+
+  Status SettleForHandover(Deadline deadline) override { return handover_.Settle(deadline); }
+  Status SaveForHandover(const std::vector<OpenFilePtr>& files,
+                         v1::ClientHandover& saved) override {
+    return handover_.Save(files, saved);
+  }
+  Result<std::vector<OpenFilePtr>> Restore(const v1::ClientHandover& saved);
+  void ContinueInherited() override;
+  std::string ClusterId() const override { return session_.cluster_id(); }
 
   Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) override;
   Result<PinnedInodePtr> LookupAndPin(const Identity& who, InodeId parent,
@@ -502,6 +513,7 @@ class Mount final : public MountedFileSystem {
   Result<Entry> SetAttributesThrough(const Identity& who, const FileHandle& handle,
                                      const AttributeChanges& change);
   Status Sync(const OpenFilePtr& file, SyncScope scope);
+  void StartBackgroundWork();
   void EndSession();
   LockManager::Handles LockHandles();
   ActivitySource ActivityWithDisks();
@@ -518,6 +530,7 @@ class Mount final : public MountedFileSystem {
   const MountOptions options_;
   const CacheLimits limits_;
   const ActivitySource activity_;
+  const std::string client_id_;
   const SystemClock clock_;
   std::atomic<bool> is_returning_allowances_{false};
   ThreadPool pool_{"client-flush", kFlushThreads};
@@ -533,9 +546,9 @@ class Mount final : public MountedFileSystem {
   std::unique_ptr<ChannelPool> event_channels_ = std::make_unique<ChannelPool>(
       ChannelOptionsFor(options_, connect_failures_, &chunks_), "client-news");
   LeaderChannel leader_{channels_.get(), options_.metaservers};
-  Session session_{
-      &leader_, &cache_, &delegation_,
-      SessionOptionsFor(options_, &near_full_, &connect_failures_, ActivityWithDisks(), &chunks_)};
+  Session session_{&leader_, &cache_, &delegation_,
+                   SessionOptionsFor(options_, &near_full_, &connect_failures_, ActivityWithDisks(),
+                                     &chunks_, client_id_)};
   Delegation delegation_{&leader_,
                          &session_,
                          &cache_,
@@ -593,14 +606,18 @@ class Mount final : public MountedFileSystem {
   UnleasedNames unleased_names_{peeked_};
   UnleasedOpens unleased_opens_{{peeked_, map_, read_context_, readahead_, kernel_,
                                  std::bind_front(&Mount::OpenLeased, this)}};
+  Handover handover_{{parts_, write_back_, held_, reopener_, unleased_opens_, locks_, transactions_,
+                      power_, interrupted_}};
   std::once_flag end_once_;
 };
 
-Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource activity)
+Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource activity,
+             std::string client_id)
     : command_timeout_(options.timeout),
       options_(WithTimeoutOfCalls(std::move(options))),
       limits_(limits),
       activity_(std::move(activity)),
+      client_id_(std::move(client_id)),
       access_times_(options_.access_times, &leader_, &session_, &cache_, &pool_,
                     std::bind_front(&Mount::OnAccessTimeCommitted, this)),
       events_(event_channels_.get(), &leader_, &session_, &cache_, &near_full_, EventHandlers()) {
@@ -714,6 +731,28 @@ void Mount::OnAccessTimeCommitted(InodeId inode, uint64_t version, const v1::Tim
 
 Status Mount::Start() {
   RETURN_IF_ERROR(session_.Start(Deadline::After(command_timeout_)));
+  // Even a mount that queues nothing must return what an earlier one with its client id has left.
+  if (!options_.buffers.queue_changes) RETURN_IF_ERROR(StopQueueingChanges());
+  StartBackgroundWork();
+  if (peeked_.may_lag()) (void)unleased_names_.Space(kRootInode);
+  return peeked_.CheckClusterServes();
+}
+
+Result<std::vector<OpenFilePtr>> Mount::Restore(const v1::ClientHandover& saved) {
+  Result<std::vector<OpenFilePtr>> files = handover_.Restore(saved);
+  if (!files) std::call_once(end_once_, [] {});  // The session is still the predecessor's.
+  return files;
+}
+
+void Mount::ContinueInherited() {
+  session_.Continue();
+  StartBackgroundWork();
+  unleased_pool_.Submit([this] {
+    peeked_.may_lag() ? (void)unleased_names_.Space(kRootInode) : unleased_opens_.LeaseAllThawed();
+  });
+}
+
+void Mount::StartBackgroundWork() {
   const std::optional<v1::Export> rule = session_.export_rule();
   if (options_.read_only || (rule && rule->read_only())) access_times_.Disable();
   // Nothing above an export is looked up. Files with an unknown ancestor count for every directory.
@@ -730,12 +769,8 @@ Status Mount::Start() {
     channels_->SetHello(hello);
     event_channels_->SetHello(hello);
   }
-  // Even a mount that queues nothing must return what an earlier one with its client id has left.
-  if (!options_.buffers.queue_changes) RETURN_IF_ERROR(StopQueueingChanges());
   delegation_.Start();
   if (!peeked_.may_lag()) events_.Start();
-  if (peeked_.may_lag()) (void)unleased_names_.Space(kRootInode);
-  return peeked_.CheckClusterServes();
 }
 
 Result<Entry> Mount::Shown(Result<Entry> entry) {
@@ -933,23 +968,40 @@ Mount::~Mount() {
   chunks_.kept().Clear();
 }
 
+Result<std::unique_ptr<Mount>> MakeMount(MountOptions options, ActivitySource activity,
+                                         std::string client_id) {
+  if (options.metaservers.empty()) {
+    return Fail(ErrorCode::kInvalidArgument, "no metaserver specified");
+  }
+  if (!options.client_id.empty()) LOG_INFO("mounting client_id={}", options.client_id);
+  if (Lags(options)) options.read_only = true;
+  BufferLimits& buffers = options.buffers;
+  const CacheLimits limits = DivideCacheMemory(
+      buffers.metadata_cache_bytes.value_or(DefaultCacheMemory(HostMemoryBytes())));
+  buffers.unsynced_files = std::min(buffers.unsynced_files, limits.unsynced_files);
+  return std::make_unique<Mount>(std::move(options), limits, std::move(activity),
+                                 std::move(client_id));
+}
+
 }  // namespace
 }  // namespace client
 
 Result<std::unique_ptr<MountedFileSystem>> MountedFileSystem::Mount(MountOptions options,
                                                                     ActivitySource activity) {
-  if (options.metaservers.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, "no metaserver specified");
-  }
-  if (!options.client_id.empty()) LOG_INFO("mounting client_id={}", options.client_id);
-  if (client::Lags(options)) options.read_only = true;
-  BufferLimits& buffers = options.buffers;
-  const client::CacheLimits limits = client::DivideCacheMemory(
-      buffers.metadata_cache_bytes.value_or(client::DefaultCacheMemory(HostMemoryBytes())));
-  buffers.unsynced_files = std::min(buffers.unsynced_files, limits.unsynced_files);
-  auto mount = std::make_unique<client::Mount>(std::move(options), limits, std::move(activity));
+  ASSIGN_OR_RETURN(auto mount,
+                   client::MakeMount(std::move(options), std::move(activity), RandomHex(16)));
   RETURN_IF_ERROR(mount->Start());
   return std::unique_ptr<MountedFileSystem>(std::move(mount));
+}
+
+Result<MountedFileSystem::Inherited> MountedFileSystem::Inherit(MountOptions options,
+                                                                ActivitySource activity,
+                                                                const v1::ClientHandover& saved) {
+  options.cluster_id = saved.session().cluster_id();
+  ASSIGN_OR_RETURN(auto mount, client::MakeMount(std::move(options), std::move(activity),
+                                                 saved.session().client_id()));
+  ASSIGN_OR_RETURN(std::vector<OpenFilePtr> files, mount->Restore(saved));
+  return Inherited{std::move(mount), std::move(files)};
 }
 
 }  // namespace cairn

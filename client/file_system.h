@@ -29,6 +29,7 @@
 namespace cairn {
 
 namespace v1 {
+class ClientHandover;
 class MountReport;
 }  // namespace v1
 
@@ -151,6 +152,8 @@ struct CallOrigin {
   std::function<Result<std::vector<uint64_t>>()> find_barriers;
   // Returns those of the barriers that no mount of the caller shows.
   std::function<Result<std::vector<uint64_t>>()> find_hidden = nullptr;
+  // It is called if the call only waits for changes, so that repeating it does no harm.
+  std::function<void()> on_waiting = nullptr;
 };
 
 // One open file. Released by MountedFileSystem::Release. It outlasts a session that ended because
@@ -272,6 +275,28 @@ class MountedFileSystem {
                                                           ActivitySource activity = nullptr);
   // Flushes what is buffered, waiting at most the timeout, and closes the session.
   virtual ~MountedFileSystem() = default;
+
+  // Handovers to another program (decision 0072).
+
+  // Brings all accepted writes and changes to disk, and gives up what a successor cannot use. It
+  // does not wait for the kernel. The mount stays usable.
+  virtual Status SettleForHandover(Deadline /*deadline*/) { return OkStatus(); }
+  // Describes the mount with these open files. Returns kBusy if it has not settled.
+  // REQUIRES: no call is running, except those that wait for a lock or for changes.
+  virtual Status SaveForHandover(const std::vector<OpenFilePtr>& /*files*/,
+                                 v1::ClientHandover& /*saved*/) {
+    return {ErrorCode::kUnimplemented, "this file system cannot be handed over"};
+  }
+  struct Inherited {
+    std::unique_ptr<MountedFileSystem> file_system;
+    std::vector<OpenFilePtr> files;  // In the order in which they were saved.
+  };
+  // Rebuilds that mount, and asks no server. ContinueInherited() must precede all other calls but
+  // SetKernelCache(), and until then the predecessor may take the mount back.
+  static Result<Inherited> Inherit(MountOptions options, ActivitySource activity,
+                                   const v1::ClientHandover& saved);
+  virtual void ContinueInherited() {}
+  virtual std::string ClusterId() const { return ""; }
 
   virtual Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) = 0;
   // Like Lookup, but costs further round trips. A lagging mount bypasses its cache.

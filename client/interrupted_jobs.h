@@ -26,6 +26,15 @@ class InterruptedJobs {
   bool HoldsLockOf(InodeId file);
   // A job of a queue is also held for some seconds without an outage, as when its worker is killed.
   bool HoldsJob(InodeId file, Duration waited);
+  // A job that is running at a handover may have spanned this outage.
+  BootTime last_outage() {
+    const absl::MutexLock lock(&mu_);
+    return last_outage_;
+  }
+  void InheritOutage(BootTime time) {
+    const absl::MutexLock lock(&mu_);
+    last_outage_ = time;
+  }
 
  private:
   struct Job {

@@ -33,6 +33,11 @@ class PowerLossCheck {
   uint64_t known() const { return std::max<uint64_t>(reported_, map_.power_losses()); }
   // Waits until all mounts have checked their files for the power losses that this one knows.
   Status AwaitAllMounts();
+  // Takes the counts of a predecessor.
+  void Inherit(uint64_t checked_here, uint64_t checked_everywhere) {
+    checked_here_ = reported_ = checked_here;
+    checked_everywhere_ = checked_everywhere;
+  }
 
  private:
   bool IsDamaged(const FileWriter& writer) const;

@@ -29,6 +29,8 @@ class WriteBack {
   Status WriteLastPages(Deadline deadline);
   // Syncs those pages, all files that pass the filter, and the queued changes.
   Status SyncAll(Deadline deadline, const FileFilter& filter = EveryFile);
+  // Syncs all files and the queued changes, but leaves the kernel's pages alone.
+  Status SyncAccepted(Deadline deadline, const FileFilter& filter);
   Status SyncFiles(const std::vector<File>& files, Deadline deadline);
   // Like SyncFiles(), but the timeout counts from the last progress.
   Status SyncClosed(const std::vector<File>& files, Duration timeout);
@@ -56,8 +58,6 @@ class WriteBack {
   Deadline AwaitBacklogOf(const std::vector<FileWriterPtr>& files, Duration timeout,
                           BootTime began);
   Status WritePages(Deadline deadline, const FileFilter& filter);
-  // Syncs all files and the queued changes, but leaves the kernel's pages alone.
-  Status SyncAccepted(Deadline deadline, const FileFilter& filter);
   Status TrySyncFiles(const std::vector<File>& files, Deadline deadline);
   // REQUIRES: the writes are committed, and the tokens are valid.
   Status SyncChunks(const std::vector<File>& files, Deadline deadline);

@@ -145,6 +145,18 @@ inline constexpr size_t kMaxReportBytes = 64 << 10;  // The kernel's limit for a
 // With "LEVEL.SECONDS" appended, this one changes the log level and yields the configured one.
 inline constexpr char kLogLevelAttribute[] = "system.cairn.log_level.";
 
+// Reading this attribute has the mount replace its program (decision 0072), and yields an
+// UpgradeAnswer. Only root and the user who mounted may ask. Later releases keep this layout.
+inline constexpr char kUpgradeAttribute[] = "system.cairn.upgrade";
+inline constexpr Duration kLongestUpgrade = std::chrono::seconds(50);
+struct UpgradeAnswer {
+  uint32_t code = 0;  // An ErrorCode. After an error the previous program is still serving.
+  uint32_t pause_ms = 0;
+  std::array<char, 64> previous_version{};
+  std::array<char, 64> version{};
+  std::array<char, 1000> cause{};
+};
+
 // This extended attribute tells in seconds, as text, how old what the mount shows of an inode may
 // be. It is not listed.
 inline constexpr char kAgeAttribute[] = "system.cairn.age";

@@ -37,7 +37,8 @@ WallTime ToWallTime(const timespec& time) {
   return {time.tv_sec, static_cast<uint32_t>(time.tv_nsec)};
 }
 
-AttributeChanges ChangeFrom(const struct stat& attributes, int to_set, const fuse_file_info* file) {
+AttributeChanges ChangeFrom(fuse_req_t request, const struct stat& attributes, int to_set,
+                            const fuse_file_info* file) {
   AttributeChanges change;
   if (to_set & FUSE_SET_ATTR_MODE) change.mode = attributes.st_mode & 07777u;
   if (to_set & FUSE_SET_ATTR_UID) change.uid = attributes.st_uid;
@@ -52,14 +53,14 @@ AttributeChanges ChangeFrom(const struct stat& attributes, int to_set, const fus
     change.modify_time = ToWallTime(attributes.st_mtim);
   }
   change.by_open_handle = file != nullptr;
-  if (file != nullptr && change.size) change.handle = FileOf(file);
+  if (file != nullptr && change.size) change.handle = FileOf(request, file);
   return change;
 }
 
 void SetAttributesCallback(fuse_req_t request, fuse_ino_t inode, struct stat* attributes,
                            int to_set, fuse_file_info* file) {
   const Identity who = CallerOf(request);
-  const AttributeChanges change = ChangeFrom(*attributes, to_set, file);
+  const AttributeChanges change = ChangeFrom(request, *attributes, to_set, file);
   const Result<Entry> entry =
       OrFromPin(request, inode, FileSystemOf(request).SetAttributesOf(who, InodeOf(inode), change),
                 [&](const PinnedInode& pin) { return pin.SetAttributes(who, change); });

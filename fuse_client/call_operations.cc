@@ -17,10 +17,6 @@
 namespace cairn::fuse {
 namespace {
 
-MountContext& ContextOfCall(fuse_req_t request) {
-  return *static_cast<MountContext*>(fuse_req_userdata(request));
-}
-
 void ReplyWithPart(fuse_req_t request, const MountCall& part) {
   fuse_reply_ioctl(request, 0, &part, offsetof(MountCall, bytes) + part.size);
 }
@@ -111,7 +107,7 @@ Status PrepareContents(fuse_req_t request, const Identity& who, InodeId director
 
 Result<std::string> RunTransaction(fuse_req_t request, Identity who, InodeId directory,
                                    DescriptorCalls& calls, std::string_view bytes) {
-  MountContext& context = ContextOfCall(request);
+  MountContext& context = ContextOf(request);
   who.deletion = context.deletions.DeletionOf(KernelLink::CallingThread());
   ASSIGN_OR_RETURN(CoveredInodes covered, CoveredFor(request, who, calls));
   const TransactionOrigin origin{directory, calls.owner(), KernelLink::CallingThread(),
@@ -142,8 +138,8 @@ Result<std::string> Redirect(MountContext& context, DescriptorCalls& calls, std:
 
 void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info* file,
                      const MountCall& call) {
-  MountContext& context = ContextOfCall(request);
-  const std::shared_ptr<DescriptorCalls> calls = CallsOf(file);
+  MountContext& context = ContextOf(request);
+  const std::shared_ptr<DescriptorCalls> calls = CallsOf(request, file);
   if (call.method == 0) return ReplyWithPart(request, calls->reply().TakePart());
   const auto done = [request, calls, number = calls->reply().BeginCall(),
                      gate = context.late_replies](Result<std::string> response) {
@@ -172,10 +168,14 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
   const Result<InodeId> inode = FindInodeOfCall(context.files, *who, directory, call);
   if (!inode) return done(Fail(inode.error()));
   const auto covered = [&] { return CoveredFor(request, *who, *calls); };
+  const auto on_waiting = [&] {
+    if (whole->size() == call.size) AllowRepeat(request);  // Earlier parts would not come again.
+  };
   const CallOrigin origin{.inode = *inode,
                           .may_change = calls->may_change && call.name[0] == '\0',
                           .find_barriers = [&] { return covered().map(&CoveredInodes::barriers); },
-                          .find_hidden = [&] { return covered().map(&CoveredInodes::hidden); }};
+                          .find_hidden = [&] { return covered().map(&CoveredInodes::hidden); },
+                          .on_waiting = on_waiting};
   if (call.method == v1::FILES_CREATE_SNAPSHOT) {
     const Status synced =
         ScopesOf(request).BeforeSnapshot({KernelLink::CallingThread(), KernelLink::CallingUser()},

@@ -50,6 +50,16 @@ class CallReply {
     return TakePartLocked();
   }
 
+  // The parts that have yet to be fetched, for a handover.
+  std::string Unread() {
+    absl::MutexLock lock(&mu_);
+    return bytes_.substr(taken_);
+  }
+  void SetUnread(std::string bytes) {
+    absl::MutexLock lock(&mu_);
+    Replace(std::move(bytes));
+  }
+
  private:
   static constexpr size_t kMostBytes = 512u << 20;
 

@@ -129,6 +129,28 @@ void CallWatch::AllowInterrupt(uint32_t caller) {
   }
 }
 
+void CallWatch::Keep(uint64_t call, std::string message) {
+  absl::MutexLock lock(&mu_);
+  const auto found = calls_.find(call);
+  if (found != calls_.end()) found->second.kept = std::move(message);
+}
+
+// The kernel sends an interrupt only once, so a call that it ends must end here.
+Result<std::vector<std::string>> CallWatch::ListKept(uint64_t except) {
+  std::vector<std::string> kept;
+  absl::MutexLock lock(&mu_);
+  for (const auto& [id, call] : calls_) {
+    if (id == except) continue;
+    const bool is_ending =
+        call.interrupted && (call.ends_at_any_signal || call.request.opcode == FUSE_SETLKW);
+    if (call.kept.empty() || is_ending) {
+      return Fail(ErrorCode::kBusy, "a call of process {} has not finished", call.request.thread);
+    }
+    kept.push_back(call.kept);
+  }
+  return kept;
+}
+
 std::vector<uint64_t> CallWatch::TakeAbandoned() {
   std::vector<std::pair<uint64_t, Call>> waiting;
   {

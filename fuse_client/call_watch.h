@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -59,6 +60,11 @@ class CallWatch {
   // The ioctl(2) that this thread is making may fail with EINTR after any signal.
   void AllowInterrupt(uint32_t caller);
 
+  // The call only waits. `message` is its request, which a successor can serve again.
+  void Keep(uint64_t call, std::string message);
+  // Returns those requests. kBusy: another call than `except` is unanswered and was not kept.
+  Result<std::vector<std::string>> ListKept(uint64_t except);
+
   // One look: the calls to be answered now. Each is told once.
   std::vector<uint64_t> TakeAbandoned();
   // The kernel releases a killed caller's handles, perhaps before the thread of its call has looked
@@ -73,6 +79,7 @@ class CallWatch {
     std::shared_ptr<Cancellation> cancellation;
     std::shared_ptr<const CallTrace> trace;
     bool ends_at_any_signal = false;
+    std::string kept{};
   };
   struct Abandoned {
     Request request;

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <bit>
 #include <initializer_list>
+#include <utility>
 
 #include "common/database_files.h"
+#include "rpc/handover_fields.h"
 
 namespace cairn::fuse {
 namespace {
@@ -157,6 +159,45 @@ v1::Deletion DeletionTracker::OnRename(uint32_t thread, InodeId directory, std::
   v1::Deletion deletion = DeletionOf(thread);
   deletion.set_is_move(!IsOwnUnlistedFile(thread, directory, name));
   return deletion;
+}
+
+void DeletionTracker::Save(v1::SavedDeletions& saved) {
+  const absl::MutexLock lock(&mu_);
+  saved.set_salt(salt_);
+  for (const auto& [actor, run] : runs_) {
+    v1::SavedDeletions::Run& each = *saved.add_runs();
+    each.set_actor(actor);
+    each.set_id(run.id);
+    each.set_seen(SaveTime(run.seen));
+  }
+  for (const Creation& creation : creations_) {
+    if (creation.place == 0) continue;
+    v1::SavedDeletions::Creation& each = *saved.add_creations();
+    each.set_place(creation.place);
+    each.set_listings(creation.listings);
+    each.set_thread(creation.thread);
+  }
+  saved.mutable_listings()->Add(listings_.begin(), listings_.end());
+  for (const auto& [thread, closing] : closings_) {
+    v1::SavedDeletions::Closing& each = *saved.add_closings();
+    each.set_thread(thread);
+    each.set_file(closing.file.value);
+    each.set_seen(SaveTime(closing.seen));
+  }
+}
+
+void DeletionTracker::Restore(const v1::SavedDeletions& saved) {
+  const absl::MutexLock lock(&mu_);
+  salt_ = saved.salt();
+  for (const auto& each : saved.runs()) runs_[each.actor()] = {each.id(), RestoreTime(each.seen())};
+  for (const auto& each : saved.closings()) {
+    closings_[each.thread()] = {InodeId(each.file()), RestoreTime(each.seen())};
+  }
+  if (std::cmp_not_equal(saved.listings_size(), kSlots)) return;
+  std::ranges::copy(saved.listings(), listings_.begin());
+  for (const auto& each : saved.creations()) {
+    creations_[each.place() % kSlots] = {each.place(), each.listings(), each.thread()};
+  }
 }
 
 }  // namespace cairn::fuse

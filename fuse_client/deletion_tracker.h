@@ -12,6 +12,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/synchronization/mutex.h"
 #include "cairn/v1/common.pb.h"
+#include "cairn/v1/handover.pb.h"
 #include "common/clock.h"
 #include "common/hash.h"
 #include "common/ids.h"
@@ -39,6 +40,10 @@ class DeletionTracker {
                         absl::FunctionRef<InodeId()> look_up);
   // Also finds out whether the process moves a file, or saves one. It takes the rename's source.
   v1::Deletion OnRename(uint32_t thread, InodeId directory, std::string_view name);
+
+  // A deletion goes on across an upgrade. REQUIRES: no other call has come before Restore().
+  void Save(v1::SavedDeletions& saved);
+  void Restore(const v1::SavedDeletions& saved);
 
  private:
   static constexpr size_t kSlots = 4096;
@@ -72,7 +77,7 @@ class DeletionTracker {
 
   const Clock& clock_;
   const ProcessReader read_process_;
-  const uint64_t salt_ = RandomBits();  // Other hosts have the same process ids.
+  uint64_t salt_ = RandomBits();  // Other hosts have the same process ids.
 
   absl::Mutex mu_;
   absl::flat_hash_map<uint32_t, Actor> actors_ ABSL_GUARDED_BY(mu_);  // By thread.

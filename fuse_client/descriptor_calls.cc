@@ -17,6 +17,36 @@ std::atomic<size_t> unfinished_bytes{0};  // All descriptors have so much of the
 
 DescriptorCalls::DescriptorCalls() : owner_(RandomBits() | 1) {}
 
+DescriptorCalls::DescriptorCalls(const v1::SavedCalls& saved)
+    : may_change(saved.may_change()),
+      owner_(saved.owner()),
+      request_(saved.partial_request()),
+      method_(saved.method()),
+      left_(saved.bytes_left()),
+      directory_(saved.directory()) {
+  unfinished_bytes += request_.size();
+  reply_.SetUnread(saved.unread_reply());
+  if (!saved.has_covered()) return;
+  const v1::SavedCalls::Covered& covered = saved.covered();
+  covered_ = {{covered.barriers().begin(), covered.barriers().end()},
+              {covered.hidden().begin(), covered.hidden().end()}};
+}
+
+void DescriptorCalls::Save(v1::SavedCalls& saved) {
+  saved.set_may_change(may_change);
+  saved.set_owner(owner_);
+  saved.set_unread_reply(reply_.Unread());
+  const absl::MutexLock lock(&mu_);
+  saved.set_partial_request(request_);
+  saved.set_method(method_);
+  saved.set_bytes_left(left_);
+  saved.set_directory(directory_.value);
+  if (!covered_) return;
+  v1::SavedCalls::Covered& covered = *saved.mutable_covered();
+  covered.mutable_barriers()->Add(covered_->barriers.begin(), covered_->barriers.end());
+  covered.mutable_hidden()->Add(covered_->hidden.begin(), covered_->hidden.end());
+}
+
 DescriptorCalls::~DescriptorCalls() {
   unfinished_bytes -= request_.size();
 }
@@ -87,6 +117,15 @@ InodeId ChangeKeys::TakeDirectory(std::string_view key) {
   const InodeId directory = found->first;
   keys_.erase(found);
   return directory;
+}
+
+void ChangeKeys::Save(google::protobuf::RepeatedPtrField<v1::SavedKey>& saved) {
+  const absl::MutexLock lock(&mu_);
+  for (const auto& [directory, key] : keys_) {
+    v1::SavedKey& each = *saved.Add();
+    each.set_directory(directory.value);
+    each.set_key(key);
+  }
 }
 
 bool IsShownByAnyMount(const std::vector<MountEntry>& mounts, std::string_view device,

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "client/file_system.h"
 #include "common/mount_table.h"
 #include "fuse_client/call_reply.h"
@@ -26,6 +27,9 @@ class DescriptorCalls {
  public:
   DescriptorCalls();
   ~DescriptorCalls();
+  // These two are for a handover.
+  explicit DescriptorCalls(const v1::SavedCalls& saved);
+  void Save(v1::SavedCalls& saved);
 
   CallReply& reply() { return reply_; }
   // Returns the whole request with its last part, and nullopt with any other.
@@ -65,6 +69,7 @@ class ChangeKeys {
   bool Take(InodeId directory, std::string_view key);
   // Returns the directory of the key, or 0, and forgets it.
   InodeId TakeDirectory(std::string_view key);
+  void Save(google::protobuf::RepeatedPtrField<v1::SavedKey>& saved);
 
  private:
   absl::Mutex mu_;

@@ -95,6 +95,43 @@ std::optional<struct stat> DirectoryNodes::LastAttributes(NodeId node) const {
   return found->second.attributes;
 }
 
+void DirectoryNodes::Save(v1::SavedDirectoryNodes& saved) const {
+  const absl::MutexLock lock(&mu_);
+  saved.set_last_alias(last_alias_);
+  for (const auto& [inode, ids] : by_inode_) {
+    for (const NodeId id : ids) {
+      const Node& node = nodes_.at(id);
+      const auto named = by_place_.find(node.place);
+      v1::SavedDirectoryNodes::Node& each = *saved.add_nodes();
+      each.set_id(id);
+      each.set_inode(inode.value);
+      each.set_references(node.references);
+      each.set_attributes(&node.attributes, sizeof(node.attributes));
+      each.set_parent(node.place.first);
+      each.set_name(node.place.second);
+      each.set_owns_name(named != by_place_.end() && named->second == id);
+      each.mutable_old_parents()->Add(node.old_parents.begin(), node.old_parents.end());
+    }
+  }
+}
+
+void DirectoryNodes::Restore(const v1::SavedDirectoryNodes& saved) {
+  const absl::MutexLock lock(&mu_);
+  last_alias_ = saved.last_alias();
+  offers_from_ = clock_.Now() + kRetryStartTime;
+  for (const v1::SavedDirectoryNodes::Node& each : saved.nodes()) {
+    Node& node = nodes_[each.id()];
+    node.inode = InodeId(each.inode());
+    node.references = each.references();
+    each.attributes().copy(reinterpret_cast<char*>(&node.attributes), sizeof(node.attributes));
+    node.place = {each.parent(), each.name()};
+    node.old_parents.assign(each.old_parents().begin(), each.old_parents().end());
+    if (each.owns_name()) by_place_[node.place] = each.id();
+    by_inode_[node.inode].push_back(each.id());
+    if (IsAlias(each.id())) ++alias_count_;
+  }
+}
+
 // ---- Places ----
 
 void DirectoryNodes::RemovePlace(NodeId id) {
@@ -214,6 +251,7 @@ DirectoryNodes::Choice DirectoryNodes::Choose(const Lookup& lookup, InodeId dire
 
 bool DirectoryNodes::MayOffer(const Lookup& lookup, NodeId node) const {
   if (lookup.is_retry || nodes_.at(node).old_parents.size() >= kMaxOldParents) return false;
+  if (clock_.Now() < offers_from_) return false;
   // It has not moved: the `.snapshots` of several directories lead to it.
   if (nodes_.at(node).inode.value >= shown_inode::kIdsPerSlot) return false;
   // A retry may meet another moved directory before it repeats the lookup that has failed.

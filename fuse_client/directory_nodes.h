@@ -13,6 +13,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
 
@@ -79,6 +80,10 @@ class DirectoryNodes {
   // The kernel has refused the reply to that rename.
   void OnRenameRefused(NodeId node, const Place& from);
 
+  // For a handover. The offers are not passed on, so any lookup just after it counts as a retry.
+  void Save(v1::SavedDirectoryNodes& saved) const;
+  void Restore(const v1::SavedDirectoryNodes& saved);
+
  private:
   struct Node {
     InodeId inode;
@@ -141,6 +146,7 @@ class DirectoryNodes {
   absl::flat_hash_map<uint32_t, Caller> callers_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<NodeId, BootTime> watched_until_ ABSL_GUARDED_BY(mu_);
   uint64_t last_alias_ ABSL_GUARDED_BY(mu_) = 0;
+  BootTime offers_from_ ABSL_GUARDED_BY(mu_);
   BootTime swept_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -17,28 +17,28 @@ namespace {
 
 using StreamPtr = std::shared_ptr<DirectoryStream>;
 
-// What fuse_file_info::fh points to.
-StreamPtr* StreamOf(const fuse_file_info* file) {
-  return reinterpret_cast<StreamPtr*>(file->fh);  // NOLINT(performance-no-int-to-ptr)
+StreamPtr StreamOf(fuse_req_t request, const fuse_file_info* file) {
+  StreamPtr stream = ContextOf(request).open_directories.Find(file->fh);
+  CAIRN_CHECK(stream != nullptr);
+  return stream;
 }
 
 void OpenDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   constexpr uint32_t kRead = 4;  // R_OK
   Status allowed = CheckCallerAccess(request, inode, kRead);
   if (!allowed.ok()) return ReplyStatus(request, allowed);
-  HandleOwner& handles = HandlesOf(request);
-  const auto stream = std::make_shared<DirectoryStream>(InodeOf(inode), file->flags);
-  file->fh = handles.Add(std::make_shared<StreamPtr>(stream));
-  if (fuse_reply_open(request, file) != 0) handles.Remove(file->fh);  // nobody will release it
+  HandleTable<DirectoryStream>& handles = ContextOf(request).open_directories;
+  file->fh = handles.Add(std::make_shared<DirectoryStream>(InodeOf(inode), file->flags));
+  if (fuse_reply_open(request, file) != 0) handles.Release(file->fh);  // nobody will release it
 }
 
 void ReleaseDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
-  DescriptorCalls& calls = (*StreamOf(file))->calls();
+  DescriptorCalls& calls = StreamOf(request, file)->calls();
   calls.is_closed = true;
   ScopesOf(request).OnReleased(file->fh);
   if (calls.may_change) FileSystemOf(request).EndTransactions(calls.owner());
-  KernelLinkOf(request).calls().KeepForAbandoned(InodeOf(inode),
-                                                 HandlesOf(request).Remove(file->fh));
+  KernelLinkOf(request).calls().KeepForAbandoned(
+      InodeOf(inode), ContextOf(request).open_directories.Release(file->fh));
   fuse_reply_err(request, 0);
 }
 
@@ -88,7 +88,7 @@ void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
   DeletionsOf(request).OnListed(KernelLink::CallingThread(), InodeOf(inode));
   std::vector<char> buffer(size);
   size_t used = 0;
-  const StreamPtr stream = *StreamOf(file);  // a copy, as FileOf() (open_handle.h)
+  const StreamPtr stream = StreamOf(request, file);
   Identity caller = CallerOf(request);
   caller.keeps_access_time = (stream->open_flags() & O_NOATIME) != 0;
   ListingGrants grants(request, InodeOf(inode));
@@ -124,8 +124,8 @@ void ReadDirectoryPlus(fuse_req_t request, fuse_ino_t inode, size_t size, off_t 
 
 }  // namespace
 
-std::shared_ptr<DescriptorCalls> CallsOf(const fuse_file_info* directory) {
-  const StreamPtr& stream = *StreamOf(directory);
+std::shared_ptr<DescriptorCalls> CallsOf(fuse_req_t request, const fuse_file_info* directory) {
+  const StreamPtr stream = StreamOf(request, directory);
   return {stream, &stream->calls()};
 }
 

@@ -45,7 +45,12 @@ class DirectoryPlaces {
     DirectoryPlace place{item.cookie, next_cookie == item.cookie ? item.name : std::string()};
     const auto known = numbers_.find(place);
     if (known != numbers_.end()) return known->second;
-    if (own_.size() == kMostOwn) return item.cookie;
+    return own_.size() == kMostOwn ? item.cookie : AddOwn(std::move(place));
+  }
+
+  // The places with a number of their own, in its order. A successor adds them again.
+  const std::vector<const DirectoryPlace*>& own() const { return own_; }
+  uint64_t AddOwn(DirectoryPlace place) {
     const uint64_t number = kFirstOwn + own_.size();
     own_.push_back(&numbers_.emplace(std::move(place), number).first->first);
     return number;

@@ -21,6 +21,23 @@ DirectoryItem Dot(const char* name, InodeId inode, uint64_t behind) {
 
 }  // namespace
 
+DirectoryStream::DirectoryStream(const v1::SavedDirectoryHandle& saved)
+    : inode_(saved.inode()), open_flags_(saved.flags()), calls_(saved.calls()) {
+  for (const auto& place : saved.places()) places_.AddOwn({place.cookie(), place.name()});
+}
+
+void DirectoryStream::Save(v1::SavedDirectoryHandle& saved) {
+  saved.set_inode(inode_.value);
+  saved.set_flags(open_flags_);
+  calls_.Save(*saved.mutable_calls());
+  absl::MutexLock lock(&mu_);
+  for (const DirectoryPlace* place : places_.own()) {
+    v1::SavedDirectoryHandle::Place& each = *saved.add_places();
+    each.set_cookie(place->cookie);
+    each.set_name(place->name);
+  }
+}
+
 Status DirectoryStream::ReadFrom(MountedFileSystem& files, const Identity& who, uint64_t offset,
                                  bool attributes, const Take& take) {
   if (offset == 0) {

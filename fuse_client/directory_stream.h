@@ -24,6 +24,10 @@ class DirectoryStream {
   explicit DirectoryStream(InodeId inode, int open_flags = 0)
       : inode_(inode), open_flags_(open_flags) {}
 
+  // These two are for a handover. The entries are fetched again.
+  explicit DirectoryStream(const v1::SavedDirectoryHandle& saved);
+  void Save(v1::SavedDirectoryHandle& saved);
+
   int open_flags() const { return open_flags_; }
   DescriptorCalls& calls() { return calls_; }
 

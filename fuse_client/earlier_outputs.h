@@ -2,13 +2,14 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "client/file_system.h"
 
 namespace cairn::fuse {
@@ -24,8 +25,8 @@ struct JobDescription {
   std::string history{};
   InodeId subject{};  // The lock file, or the job's file in a queue.
   bool adopts_orphans = false;
-  // If set, it stores the history of a job that has ended without a finished sync.
-  std::function<void(const std::string&)> store_history{};
+  // If set, the history of a job that ends without a finished sync is stored as this caller.
+  std::optional<Identity> history_writer{};
 };
 
 // A history has the job's id, the number of files that it wrote, and the inodes that it could not
@@ -51,6 +52,10 @@ class EarlierOutputs {
   Result<LostFiles> FindSkipped();
   // Returns the history for the next attempt, or "" if that has nothing to beware of.
   std::string Describe(const std::vector<InodeId>& unconfirmed) const;
+
+  // For a handover. REQUIRES: the restoring object was constructed with the same arguments.
+  void Save(v1::SavedEarlierOutputs& saved) const;
+  void Restore(const v1::SavedEarlierOutputs& saved);
 
  private:
   struct Attempt {

@@ -17,14 +17,10 @@ namespace cairn::fuse {
 
 namespace {
 
-MountContext& ContextOfFile(fuse_req_t request) {
-  return *static_cast<MountContext*>(fuse_req_userdata(request));
-}
-
 void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_info* file) {
   const bool is_writable = (file->flags & O_ACCMODE) != O_RDONLY;
-  file->fh = HandlesOf(request).Add(std::make_shared<Handle>(std::move(opened.file), is_writable,
-                                                             ScopesOf(request).Now(opened.entry)));
+  file->fh = ContextOf(request).open_files.Add(std::make_shared<Handle>(
+      std::move(opened.file), is_writable, ScopesOf(request).Now(opened.entry)));
   // Cached pages would hide that a job reads an incomplete file.
   file->keep_cache =
       opened.entry.keep_cache && (is_writable || !opened.entry.is_incomplete) ? 1 : 0;
@@ -41,8 +37,8 @@ void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_
 // Also called when the reply to an open was refused (the caller was killed): no release will come.
 std::shared_ptr<void> CloseHandle(MountContext& mount, const fuse_file_info* file) {
   mount.scopes.OnReleased(file->fh);
-  mount.files.Release(FileOf(file));
-  return mount.handles.Remove(file->fh);
+  mount.files.Release(mount.open_files.Find(file->fh)->file);
+  return mount.open_files.Release(file->fh);
 }
 
 // Another mount has made the name since the kernel looked, for a file that programs here have open.
@@ -78,7 +74,7 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
   if (opened->was_open) return HaveItLookedUp(request, files, std::move(opened->file));
   BeforeOpenReply(request, InodeId(opened->entry.attributes.st_ino));
   fuse_entry_param parameters = EntryParameters(opened->entry.attributes);
-  MountContext& mount = ContextOfFile(request);
+  MountContext& mount = ContextOf(request);
   PutHandle(request, *opened, file);
   if (fuse_reply_create(request, &parameters, file) != 0) CloseHandle(mount, file);
 }
@@ -91,20 +87,20 @@ void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   if ((file->flags & O_ACCMODE) == O_RDONLY)
     ScopesOf(request).OnOpenedInput(CallingActor(), *opened);
   BeforeOpenReply(request, InodeOf(inode));
-  MountContext& mount = ContextOfFile(request);
+  MountContext& mount = ContextOf(request);
   PutHandle(request, *opened, file);
   if (fuse_reply_open(request, file) != 0) CloseHandle(mount, file);
 }
 
 // If read-ahead is refused, the kernel asks for single pages while their thread waits.
-Status AdmitPages(fuse_req_t request, size_t size, off_t offset, const fuse_file_info* file) {
-  const auto may_be_fault = [size, file] {
+Status AdmitPages(fuse_req_t request, const MountedFileSystem::FileRange& range,
+                  const fuse_file_info* file) {
+  const auto may_be_fault = [size = range.length, file] {
     return (file->flags & (O_ACCMODE | O_DIRECT)) == O_RDWR &&
            MayBeInPageFault(KernelLink::CallingThread(),
                             std::cmp_less_equal(size, ::getpagesize()));
   };
-  return FileSystemOf(request).AdmitMappedPages({FileOf(file), static_cast<uint64_t>(offset), size},
-                                                may_be_fault);
+  return FileSystemOf(request).AdmitMappedPages(range, may_be_fault);
 }
 
 // The kernel takes the first short reply for the end of the file, and ignores those to the requests
@@ -120,10 +116,11 @@ bool ReadsAheadBeyondEnd(fuse_req_t request, const MountedFileSystem::FileRange&
 }
 
 void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_file_info* file) {
-  NoteRead(request, inode, file);
-  if (const Status admitted = AdmitPages(request, size, offset, file); !admitted.ok())
+  const std::shared_ptr<Handle> handle = HandleOf(request, file);
+  NoteRead(request, inode, *handle);
+  const MountedFileSystem::FileRange range{handle->file, static_cast<uint64_t>(offset), size};
+  if (const Status admitted = AdmitPages(request, range, file); !admitted.ok())
     return ReplyStatus(request, admitted);
-  const MountedFileSystem::FileRange range{FileOf(file), static_cast<uint64_t>(offset), size};
   Result<std::vector<Payload>> slices = FileSystemOf(request).Read(range.file, range.offset, size);
   if (!slices.has_value()) return ReplyStatus(request, slices.error());
   if (slices->empty() && ReadsAheadBeyondEnd(request, range, size, file)) {
@@ -142,7 +139,7 @@ void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_
 void Write(fuse_req_t request, fuse_ino_t inode, const char* data, size_t size, off_t offset,
            fuse_file_info* file) {
   const int flags = file->writepage != 0 ? kOfPage : file->flags;
-  Status status = FileSystemOf(request).Write(fuse_req_ctx(request)->uid, FileOf(file),
+  Status status = FileSystemOf(request).Write(fuse_req_ctx(request)->uid, FileOf(request, file),
                                               static_cast<uint64_t>(offset),
                                               std::as_bytes(std::span(data, size)), flags);
   flags == kOfPage ? ScopesOf(request).OnPageWritten(InodeOf(inode)) : NoteWritten(request, inode);
@@ -153,11 +150,12 @@ void Write(fuse_req_t request, fuse_ino_t inode, const char* data, size_t size, 
 // Of each close(2), whoever else has the file open; with it go the locks of the process.
 void Flush(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
-  const OpenFilePtr open = FileOf(file);
-  const bool is_writable = HandleOf(file)->is_writable;
+  const std::shared_ptr<Handle> handle = HandleOf(request, file);
+  const OpenFilePtr& open = handle->file;
+  const bool is_writable = handle->is_writable;
   if (!is_writable)
-    ScopesOf(request).OnClosedInput(file->fh, CallingActor(), InodeOf(inode),
-                                    HandleOf(file)->opened, HandleOf(file)->was_read);
+    ScopesOf(request).OnClosedInput(file->fh, CallingActor(), InodeOf(inode), handle->opened,
+                                    handle->was_read);
   if (is_writable) ScopesOf(request).OnClosedOutput(InodeOf(inode));
   const Status flushed = files.Flush(open);
   files.locks().ReleaseOwner(open, file->lock_owner);
@@ -167,15 +165,16 @@ void Flush(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
 
 void Sync(fuse_req_t request, fuse_ino_t, int only_data, fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
-  if (!HandleOf(file)->is_writable) AwaitReleases(request);
-  ReplyStatus(request, only_data != 0 ? files.Fdatasync(FileOf(file)) : files.Fsync(FileOf(file)));
+  const std::shared_ptr<Handle> handle = HandleOf(request, file);
+  if (!handle->is_writable) AwaitReleases(request);
+  ReplyStatus(request, only_data != 0 ? files.Fdatasync(handle->file) : files.Fsync(handle->file));
 }
 
 void Release(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   ScopesOf(request).OnReleased(file->fh);  // The lock's next holder needs the history.
-  FileSystemOf(request).locks().ReleaseFile(HandleOf(file)->file);
+  FileSystemOf(request).locks().ReleaseFile(FileOf(request, file));
   KernelLinkOf(request).calls().KeepForAbandoned(
-      InodeOf(inode), CloseHandle(ContextOfFile(request), file));
+      InodeOf(inode), CloseHandle(ContextOf(request), file));
   fuse_reply_err(request, 0);
 }
 

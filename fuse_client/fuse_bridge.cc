@@ -29,8 +29,8 @@ MountedFileSystem& FileSystemOf(fuse_req_t request) {
   return static_cast<MountContext*>(fuse_req_userdata(request))->files;
 }
 
-HandleOwner& HandlesOf(fuse_req_t request) {
-  return static_cast<MountContext*>(fuse_req_userdata(request))->handles;
+void AllowRepeat(fuse_req_t request) {
+  KernelLinkOf(request).KeepRequest();
 }
 
 void AwaitReleases(fuse_req_t request) {

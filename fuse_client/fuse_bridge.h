@@ -12,15 +12,18 @@
 #include "fuse_client/deletion_tracker.h"
 #include "fuse_client/descriptor_calls.h"
 #include "fuse_client/directory_nodes.h"
-#include "fuse_client/handle_owner.h"
+#include "fuse_client/handle_table.h"
 #include "fuse_client/write_scopes.h"
 #include "monitoring/diagnostics.h"
 
 namespace cairn::fuse {
 
+class DirectoryStream;
+struct Handle;
 class KernelLink;
 class KernelNames;
 class MountEnd;
+class MountUpgrade;
 
 // What libfuse hands to every callback.
 struct MountContext {
@@ -31,7 +34,9 @@ struct MountContext {
   MountEnd* end = nullptr;  // may be null
   bool allows_commands = true;
   Diagnostics* diagnostics = nullptr;  // If it is set, so is the meter.
-  HandleOwner handles{};
+  MountUpgrade* upgrade = nullptr;     // may be null
+  HandleTable<Handle> open_files{1};
+  HandleTable<DirectoryStream> open_directories{2};
   std::shared_ptr<ReplyGate> late_replies = std::make_shared<ReplyGate>();
   ChangeKeys change_keys{};
   ChangeKeys directory_keys{};
@@ -40,8 +45,10 @@ struct MountContext {
   WriteScopes scopes{files, clock, ReadProcessIdsAndCgroup};
 };
 
+inline MountContext& ContextOf(fuse_req_t request) {
+  return *static_cast<MountContext*>(fuse_req_userdata(request));
+}
 MountedFileSystem& FileSystemOf(fuse_req_t request);
-HandleOwner& HandlesOf(fuse_req_t request);
 KernelLink& KernelLinkOf(fuse_req_t request);
 KernelNames& NamesOf(fuse_req_t request);
 DeletionTracker& DeletionsOf(fuse_req_t request);
@@ -53,7 +60,9 @@ void NoteWritten(fuse_req_t request, fuse_ino_t inode, bool changes_bytes = true
 WriteScopes::Actor CallingActor();
 
 // REQUIRES: `directory` is the handle of one.
-std::shared_ptr<DescriptorCalls> CallsOf(const fuse_file_info* directory);
+std::shared_ptr<DescriptorCalls> CallsOf(fuse_req_t request, const fuse_file_info* directory);
+// The request only waits, so a successor may serve it again.
+void AllowRepeat(fuse_req_t request);
 
 // Must precede the reply that hands out a descriptor of the inode.
 void BeforeOpenReply(fuse_req_t request, InodeId inode);

@@ -85,10 +85,8 @@ void BeginScope(fuse_req_t request, InodeId inode, const fuse_file_info* file, b
   // The scope of a Python worker is on a directory.
   if (is_directory) job.subject = InodeId(scope.job);
   if (scope.stores_history != 0) {
-    job.store_history = [&files = FileSystemOf(request), inode,
-                         who = IdentifyCommandCaller(request)](const std::string& history) {
-      if (who) files.StoreHistorySoon(*who, inode, history);
-    };
+    const Result<Identity> who = IdentifyCommandCaller(request);
+    if (who && !is_directory) job.history_writer = *who;
   }
   ScopesOf(request).Begin(file->fh, {KernelLink::CallingThread(), KernelLink::CallingUser()},
                           scope.includes_all != 0, job);
@@ -110,7 +108,7 @@ void SyncScope(fuse_req_t request, const fuse_file_info* file) {
 }
 
 void AnswerLockTokenRequest(fuse_req_t request, const fuse_file_info* file) {
-  const Result<uint64_t> token = FileSystemOf(request).locks().FlockToken(FileOf(file));
+  const Result<uint64_t> token = FileSystemOf(request).locks().FlockToken(FileOf(request, file));
   const ErrorCode code = token ? ErrorCode::kOk : token.error().code();
   if (token && *token != 0) {
     fuse_reply_ioctl(request, 0, &*token, sizeof(*token));
@@ -124,7 +122,7 @@ void AnswerLockTokenRequest(fuse_req_t request, const fuse_file_info* file) {
 void AnswerOriginsRequest(fuse_req_t request, const fuse_file_info* file, const void* input) {
   FileOrigins origins;
   std::memcpy(&origins, input, sizeof(origins));
-  const Status found = FileSystemOf(request).FindOrigins(FileOf(file), origins);
+  const Status found = FileSystemOf(request).FindOrigins(FileOf(request, file), origins);
   if (!found.ok()) return ReplyStatus(request, found);
   fuse_reply_ioctl(request, 0, &origins,
                    offsetof(FileOrigins, runs) + origins.count * sizeof(FileOrigins::Run));

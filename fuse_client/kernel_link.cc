@@ -32,6 +32,8 @@ thread_local uint32_t calling_thread = 0;
 thread_local uint32_t calling_user = Squash::kNobody;
 thread_local NodeId request_node = 0;
 thread_local NodeId rename_target_node = 0;
+thread_local fuse_in_header request_header{};  // As the kernel has sent it.
+thread_local std::span<const std::byte> request_message;
 thread_local std::vector<InodeId> changed_directories;
 
 // The part of a message behind its header; null: it is shorter than that.
@@ -163,14 +165,13 @@ bool KernelLink::ForgetNodeAttributes(NodeId node) const {
   return is_known;
 }
 
-Status KernelLink::Install(fuse_session* session, const std::string& device,
+Status KernelLink::Install(fuse_session* session, int descriptor, const std::string& device,
                            std::function<void()> on_disconnect) {
   device_ = device;
   processes_.SetDevice(device);
   fuse_custom_io io{};
   io.read = Read;
   io.writev = Write;
-  const int descriptor = fuse_session_fd(session);
   const int error = fuse_session_custom_io(session, &io, descriptor);
   if (error != 0) return Status::FromErrno(-error, "cannot install custom I/O handlers in libfuse");
   descriptor_ = descriptor;
@@ -184,6 +185,7 @@ Status KernelLink::Install(fuse_session* session, const std::string& device,
 // EFAULT. A true byte could overwrite a newer one in the page, and a store of none moves nothing.
 void KernelLink::RaiseSize(InodeId inode, uint64_t size) {
   if (stopped_) return;
+  const KernelGate::Writing writing(gate_);
   fuse_notify_store_out store{.nodeid = inode.value, .offset = size - 1, .size = 1, .padding = 0};
   fuse_out_header header{
       .len = sizeof(header) + sizeof(store) + 1, .error = FUSE_NOTIFY_STORE, .unique = 0};
@@ -194,7 +196,9 @@ void KernelLink::RaiseSize(InodeId inode, uint64_t size) {
 }
 
 bool KernelLink::AwaitPageWrites(InodeId inode, Deadline deadline) {
-  return !copies_pages_ || stopped_ || page_writes_.Await(inode, deadline);
+  if (!copies_pages_ || stopped_) return true;
+  const KernelGate::Writing writing(gate_);  // Like a notification, it waits for requests.
+  return page_writes_.Await(inode, deadline);
 }
 
 void KernelLink::EnableNameCache() {
@@ -213,12 +217,43 @@ bool KernelLink::HasQueuedRequests() const {
   return ::poll(&connection, 1, 0) < 0 || (connection.revents & POLLIN) != 0;
 }
 
+uint64_t KernelLink::CallingRequest() {
+  return request_header.unique;
+}
+
+void KernelLink::KeepRequest() {
+  std::string message(reinterpret_cast<const char*>(request_message.data()),
+                      request_message.size());
+  message.replace(0, sizeof(request_header), reinterpret_cast<const char*>(&request_header),
+                  sizeof(request_header));
+  calls_.Keep(request_header.unique, std::move(message));
+}
+
+void KernelLink::Replay(std::deque<std::string> requests) {
+  const absl::MutexLock lock(&replays_mu_);
+  replays_ = std::move(requests);
+  has_replays_ = is_inherited_ = true;
+}
+
+ssize_t KernelLink::ReadNext(int descriptor, void* buffer, size_t size) {
+  if (has_replays_) {
+    const absl::MutexLock lock(&replays_mu_);
+    has_replays_ = !replays_.empty();
+    if (has_replays_) {
+      const size_t count = replays_.front().copy(static_cast<char*>(buffer), size);
+      replays_.pop_front();
+      return static_cast<ssize_t>(count);
+    }
+  }
+  return gate_.Read(descriptor, buffer, size);
+}
+
 ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_data) {
   KernelLink& link = LinkOf(user_data);
   link.page_writes_.BeforeRead();
   // libfuse cancels its threads inside read(2), after which TSan misses their synchronization.
   Cancellation::BindToThread(nullptr);
-  const ssize_t count = ::read(descriptor, buffer, size);
+  const ssize_t count = link.ReadNext(descriptor, buffer, size);
   if (count < static_cast<ssize_t>(sizeof(fuse_in_header))) return count;
   const std::span<std::byte> message(static_cast<std::byte*>(buffer), static_cast<size_t>(count));
   link.page_writes_.AfterRead(WrittenBackBy(message));
@@ -228,6 +263,9 @@ ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_d
   std::shared_ptr<const Cancellation> call;
   if (IsAnswered(header))
     call = link.calls_.Began(header.unique, header.pid, header.opcode, inode, header.uid);
+  request_header = header;
+  request_message = message;
+  if (header.opcode == FUSE_SETLKW) link.KeepRequest();
   // The kernel drops a page whose writeback fails, so that must outlast any caller.
   Cancellation::BindToThread(WrittenBackBy(message) == InodeId() ? std::move(call) : nullptr);
   if (ChangesNames(header.opcode)) link.names_.OnChange(inode);
@@ -248,6 +286,9 @@ ssize_t KernelLink::Write(int descriptor, iovec* pieces, int count, void* user_d
     errno = ENOTCONN;
     return -1;
   }
+  if (link.is_inherited_ && call == link.init_)
+    return static_cast<const fuse_out_header*>(pieces[0].iov_base)->len;
+  const KernelGate::Writing writing(link.gate_);
   // The only notifications that libfuse sends for us invalidate pages, and nobody needs the result.
   if (call == 0 && link.page_notifier_.TrySend(all))
     return static_cast<const fuse_out_header*>(pieces[0].iov_base)->len;
@@ -340,6 +381,7 @@ void KernelLink::NoteOffer(std::span<const std::byte> message) {
   uint64_t flags = offer.flags;
   const bool extended = message.size() >= sizeof(fuse_in_header) + sizeof(fuse_init_in);
   if (extended && (flags & FUSE_INIT_EXT) != 0) flags |= uint64_t{offer.flags2} << 32;
+  init_request_.assign(reinterpret_cast<const char*>(message.data()), message.size());
   init_ = header.unique;
   offered_ = flags;
   copies_pages_ = offer.minor < kFirstMinorWithoutPageCopies;

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <deque>
 #include <span>
 #include <vector>
 #include <string>
@@ -15,6 +16,7 @@
 #include "fuse_client/call_watch.h"
 #include "fuse_client/directory_nodes.h"
 #include "fuse_client/isolated_notifier.h"
+#include "fuse_client/kernel_gate.h"
 #include "fuse_client/kernel_names.h"
 #include "fuse_client/known_inodes.h"
 #include "fuse_client/lock_fence.h"
@@ -47,9 +49,9 @@ class KernelLink {
   }
 
   // From now on all that `session` reads and writes passes through here.
-  // REQUIRES: it is mounted as `device` and not served yet, and its user data is a MountContext
-  // that names us.
-  Status Install(fuse_session* session, const std::string& device,
+  // REQUIRES: `descriptor` is mounted as `device`. The session is not served yet, and its user data
+  // is a MountContext that names us.
+  Status Install(fuse_session* session, int descriptor, const std::string& device,
                  std::function<void()> on_disconnect);
   // REQUIRES: nobody serves the session any more; called before its descriptor is closed. The
   // kernel is told nothing any more.
@@ -103,6 +105,19 @@ class KernelLink {
   // Implements KernelCache::AwaitPageWrites. A kernel that waits by itself costs nothing here.
   bool AwaitPageWrites(InodeId inode, Deadline deadline);
 
+  // Handovers (decision 0072).
+
+  KernelGate& gate() { return gate_; }
+  // Keeps the request that this thread serves with its call.
+  void KeepRequest();
+  // Returns the id of that request.
+  static uint64_t CallingRequest();
+  // REQUIRES: a request is being served, so INIT has been read.
+  const std::string& init_request() const { return init_request_; }
+  // These requests of a predecessor are read before any from the kernel. The first is INIT, whose
+  // reply is dropped. REQUIRES: the session is not served yet.
+  void Replay(std::deque<std::string> requests);
+
   // Changes a message of the kernel in place. One that is shorter than it should be is left alone.
   void AdaptRequest(std::span<std::byte> message);
   // Changes what libfuse answers or announces. REQUIRES: `pieces` begins with a fuse_out_header.
@@ -111,6 +126,7 @@ class KernelLink {
  private:
   static ssize_t Read(int descriptor, void* buffer, size_t size, void* user_data);
   static ssize_t Write(int descriptor, iovec* pieces, int count, void* user_data);
+  ssize_t ReadNext(int descriptor, void* buffer, size_t size);
   void ForgetAttributes(const std::vector<InodeId>& inodes) const;
   InodeId InodeOfNode(NodeId node) const;
   void NoteReply(uint32_t opcode, int error);
@@ -130,6 +146,12 @@ class KernelLink {
   // Of the first message, INIT, which is answered before any other is read.
   std::atomic<uint64_t> init_{0};
   std::atomic<uint64_t> offered_{0};
+  std::string init_request_;
+  KernelGate gate_;
+  bool is_inherited_ = false;
+  std::atomic<bool> has_replays_{false};
+  absl::Mutex replays_mu_;
+  std::deque<std::string> replays_ ABSL_GUARDED_BY(replays_mu_);
   std::atomic<bool> copies_pages_{true};  // page_writes.h says what that means.
   PageWrites page_writes_{{[this] { return HasQueuedRequests(); }, IsOwnThreadAsleep}};
   KnownInodes known_;

@@ -101,6 +101,17 @@ void KernelNames::Sweep(BootTime now) {
 
 // ---- Granting ----
 
+void KernelNames::SetPaused(bool is_paused) {
+  const absl::MutexLock lock(&mu_);
+  is_paused_ = is_paused;
+}
+
+bool KernelNames::HasGrants() {
+  const absl::MutexLock lock(&mu_);
+  Sweep(clock_.Now());
+  return !grants_.empty();
+}
+
 void KernelNames::AllowLongTimeouts() {
   const absl::MutexLock lock(&mu_);
   timeouts_.AllowLong();
@@ -121,7 +132,7 @@ std::optional<KernelNames::Ticket> KernelNames::BeginGrant(uint32_t thread, Name
   if (!enabled_ || thread == 0) return std::nullopt;  // 0 is outside our PID namespace.
   const absl::MutexLock lock(&mu_);
   Sweep(clock_.Now());
-  if (grants_.size() >= kMaxGrants || untaken_.contains(thread)) return std::nullopt;
+  if (is_paused_ || grants_.size() >= kMaxGrants || untaken_.contains(thread)) return std::nullopt;
   // New grants could prolong the wait for the revoked ones indefinitely.
   if (FirstAt(revoked_, name.directory.value)) return std::nullopt;
   const Duration timeout = timeouts_.Choose(name.directory, found);
@@ -135,7 +146,7 @@ std::optional<KernelNames::Ticket> KernelNames::BeginListedGrant(uint32_t thread
   const absl::MutexLock lock(&mu_);
   Sweep(clock_.Now());
   // These names may never be used, so half of the table is left to lookups.
-  if (grants_.size() >= kMaxGrants / 2 || FirstAt(revoked_, name.directory.value))
+  if (is_paused_ || grants_.size() >= kMaxGrants / 2 || FirstAt(revoked_, name.directory.value))
     return std::nullopt;
   const Duration timeout = timeouts_.Choose(
       name.directory, {.inode = child, .lease_left = NameTimeouts::kLong, .lookup_began = began});

@@ -78,6 +78,9 @@ class KernelNames {
   void Enable() { enabled_ = true; }
   bool IsEnabled() const { return enabled_; }
   BootTime Now() const { return clock_.Now(); }
+  // Nothing is granted during a pause, so that the kernel soon has no name left to use.
+  void SetPaused(bool is_paused);
+  bool HasGrants();
 
   // See NameTimeouts.
   void AllowLongTimeouts();
@@ -150,6 +153,7 @@ class KernelNames {
 
   std::atomic<bool> enabled_{false};
   absl::Mutex mu_;
+  bool is_paused_ ABSL_GUARDED_BY(mu_) = false;
   NameTimeouts timeouts_ ABSL_GUARDED_BY(mu_);
   uint64_t last_number_ ABSL_GUARDED_BY(mu_) = 0;
   absl::flat_hash_map<uint64_t, Grant> grants_ ABSL_GUARDED_BY(mu_);

@@ -47,7 +47,7 @@ void Wait(fuse_req_t request, const fuse_file_info* file, const FileLock& lock) 
   const uint64_t wait = locks.NumberWait();
   fuse_req_interrupt_func(request, Interrupted,
                           reinterpret_cast<void*>(wait));  // NOLINT(performance-no-int-to-ptr)
-  locks.Await(wait, FileOf(file), lock,
+  locks.Await(wait, FileOf(request, file), lock,
               [request](const Status& status) { return Answer(request, status); });
 }
 
@@ -62,13 +62,14 @@ void Set(fuse_req_t request, const fuse_file_info* file, const FileLock& lock, b
   if (RefuseIfLagging(request)) return;
   if (wait && lock.type != FileLock::Type::kNone) return Wait(request, file, lock);
   FileSystemOf(request).locks().Set(
-      FileOf(file), lock, [request](const Status& status) { return Answer(request, status); });
+      FileOf(request, file), lock,
+      [request](const Status& status) { return Answer(request, status); });
 }
 
 void GetLock(fuse_req_t request, fuse_ino_t, fuse_file_info* file, struct flock* range) {
   if (RefuseIfLagging(request)) return;
   const Result<FileLock> found =
-      FileSystemOf(request).locks().Test(FileOf(file), LockOf(file, *range));
+      FileSystemOf(request).locks().Test(FileOf(request, file), LockOf(file, *range));
   if (!found.has_value()) return ReplyStatus(request, found.error());
   struct flock answer = *range;
   answer.l_type = static_cast<short>(KernelType(found->type));

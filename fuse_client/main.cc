@@ -23,6 +23,7 @@
 #include "fuse_client/mount_session.h"
 #include "fuse_client/namespace_move.h"
 #include "fuse_client/subdirectory.h"
+#include "fuse_client/successor.h"
 #include "monitoring/probes.h"
 #include "rpc/missing_certificate.h"
 
@@ -49,6 +50,8 @@ struct CommandLine {
   std::string type;
   std::string mount_namespace;  // a file; empty: ours
   bool from_mount = false;
+  bool checks_takeover = false;
+  v1::MountLaunch launch;
 
   bool IsForOthers() const { return !mount_namespace.empty(); }
   // What df shows. For mount(8) it stays as it was given: `mount -a` compares it with fstab.
@@ -92,6 +95,7 @@ void Describe(CLI::App& app, CommandLine& line) {
   app.add_flag("-s", line.sloppy, "Ignore unknown mount options");
   app.add_flag("--check-options", line.checks_options)
       ->group("");  // For `cairn mount --print-fstab`.
+  app.add_flag(fuse::kCheckTakeoverFlag, line.checks_takeover)->group("");
   if (!line.helper) return;
   app.add_flag("-f", line.fake, "Validate the arguments without mounting");
   app.add_option("-t", line.type, "Accepted for compatibility with mount(8)");
@@ -115,7 +119,7 @@ Result<MountArguments> Prepare(const CommandLine& line) {
   if (!certified.ok() && !line.fake) ReportMissingCertificate(arguments.mount.metaservers);
   RETURN_IF_ERROR(certified);
   arguments.log.name = "cairn-fuse";
-  ResolvePaths(arguments, std::filesystem::current_path());
+  ResolvePaths(arguments, line.launch.working_directory());
   return arguments;
 }
 
@@ -154,10 +158,13 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
     alone = Descriptor();
     background.TellSuccess();
   };
+  v1::MountLaunch launch = line.launch;
+  launch.set_mount_point(mount_point);
+  launch.set_cluster_id(files.ClusterId());
   RETURN_IF_ERROR(fuse::ServeMount(
       files, {line.ListedSource(), place, arguments.kernel, answering, root, arguments.squash,
               arguments.mount.timeout, &meter, &end, arguments.mount.transport.hard,
-              arguments.allows_commands, &diagnostics}));
+              arguments.allows_commands, &diagnostics, &launch}));
   return settled;
 }
 
@@ -176,21 +183,22 @@ Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options,
   return files;
 }
 
-Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundStart& background) {
-  RETURN_IF_ERROR(InitLogging(arguments.log));
-  ReleaseFreedMemoryInBackground();
-  if (!arguments.tls.empty()) {
-    auto tls = TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT);
-    if (!tls) ReportMissingCertificate(arguments.mount.metaservers);
-    ASSIGN_OR_RETURN(arguments.mount.transport.tls, std::move(tls));
-  }
-  fuse::RequestMeter meter;
-  ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount, meter));
-  if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);
+Status StartTls(MountArguments& arguments) {
+  if (arguments.tls.empty()) return OkStatus();
+  auto tls = TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT);
+  if (!tls) ReportMissingCertificate(arguments.mount.metaservers);
+  ASSIGN_OR_RETURN(arguments.mount.transport.tls, std::move(tls));
+  return OkStatus();
+}
+
+using Server = std::function<Status(MountedFileSystem&, fuse::MountEnd&)>;
+
+Status ServeAndFinish(std::unique_ptr<MountedFileSystem> files, const MountArguments& arguments,
+                      fuse::RequestMeter& meter, const Server& serve) {
   const Probes probes{[&meter](Scrape& scrape) { meter.Collect(scrape); }, OkStatus};
   auto http = HttpServer::StartIfPossible(arguments.metrics, ProbeRoutes(probes));
   fuse::MountEnd end(*files, arguments.mount.timeout);
-  const Status served = Serve(*files, arguments, line, background, meter, end);
+  const Status served = serve(*files, end);
   http.reset();  // The next mount may want the port while this one still writes back.
   if (served.ok()) {
     LOG_INFO("unmounted, flushing pending writes mount_point={}",
@@ -200,6 +208,84 @@ Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundSt
   files.reset();  // This may wait for calls, so `end` still watches over it.
   return served.ok() ? finished : served;
 }
+
+Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundStart& background) {
+  RETURN_IF_ERROR(InitLogging(arguments.log));
+  ReleaseFreedMemoryInBackground();
+  RETURN_IF_ERROR(StartTls(arguments));
+  fuse::RequestMeter meter;
+  ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount, meter));
+  if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);
+  return ServeAndFinish(std::move(files), arguments, meter,
+                        [&](MountedFileSystem& mounted, fuse::MountEnd& end) {
+                          return Serve(mounted, arguments, line, background, meter, end);
+                        });
+}
+
+// ---- Upgrades (decision 0072) ----
+
+Result<MountArguments> PrepareTakeover(const CommandLine& line) {
+  ASSIGN_OR_RETURN(MountArguments arguments, Prepare(line));
+  arguments.mount.place.mount_point = line.launch.mount_point();
+  arguments.mount.cluster_id = line.launch.cluster_id();
+  if (!line.foreground) arguments.log.syslog = kSyslogSocket;
+  return arguments;
+}
+
+// A log file that cannot be opened is no reason to end a mount that is in use.
+Status StartSuccessor(MountArguments& arguments) {
+  if (const Status opened = InitLogging(arguments.log); !opened.ok()) {
+    arguments.log.file.clear();
+    RETURN_IF_ERROR(InitLogging(arguments.log));
+    LOG_ERROR("could not open the log file cause=\"{}\"", opened);
+  }
+  ReleaseFreedMemoryInBackground();
+  return StartTls(arguments);
+}
+
+// A session of its own shows that the cluster accepts this program.
+Status CheckTakeover(const CommandLine& line, const v1::MountHandover& saved) {
+  constexpr Duration kConnectTime = std::chrono::seconds(10);
+  ASSIGN_OR_RETURN(MountArguments arguments, PrepareTakeover(line));
+  const TlsFiles& tls = arguments.tls;
+  for (const std::string& path : {arguments.log.file, tls.ca, tls.certificate, tls.key}) {
+    RETURN_IF_ERROR(fuse::CheckOutsideMount(path, saved.connection().device()));
+  }
+  RETURN_IF_ERROR(InitLogging(arguments.log));
+  RETURN_IF_ERROR(InitLogging({.name = arguments.log.name, .level = "error"}));
+  RETURN_IF_ERROR(StartTls(arguments));
+  arguments.mount.timeout = kConnectTime;
+  ASSIGN_OR_RETURN(const auto files, MountedFileSystem::Mount(arguments.mount));
+  files->End();
+  std::fputs(fuse::kCheckTakeoverFlag, stdout);
+  std::fflush(stdout);
+  std::_Exit(0);  // Stopping the threads would only delay the upgrade.
+}
+
+Status TakeOver(const CommandLine& line, v1::MountHandover saved) {
+  Result<MountArguments> arguments = PrepareTakeover(line);
+  const Status started = arguments ? StartSuccessor(*arguments) : arguments.error();
+  if (!started.ok()) return fuse::ReturnToPredecessor(std::move(saved), started);
+  fuse::RequestMeter meter;
+  auto inherited = MountedFileSystem::Inherit(
+      arguments->mount, [&meter] { return meter.Report(); }, saved.client());
+  if (!inherited) return fuse::ReturnToPredecessor(std::move(saved), inherited.error());
+  const auto serve = [&](MountedFileSystem& files, fuse::MountEnd& end) {
+    fuse::Takeover takeover{std::move(saved), std::move(inherited->files)};
+    const v1::SavedConnection& connection = takeover.saved.connection();
+    const fuse::Squash squash{static_cast<fuse::Squash::Whom>(connection.squashed_users()),
+                              connection.squash_uid(), connection.squash_gid()};
+    Diagnostics diagnostics(/*configuration=*/"", arguments->log.level, Probes());
+    return fuse::ServeMount(
+        files, {line.ListedSource(), connection.place(), arguments->kernel, nullptr,
+                InodeId(connection.root()), squash, arguments->mount.timeout, &meter, &end,
+                arguments->mount.transport.hard, arguments->allows_commands, &diagnostics,
+                &line.launch, &takeover});
+  };
+  return ServeAndFinish(std::move(inherited->file_system), *arguments, meter, serve);
+}
+
+// ---- Mounting ----
 
 Status Mount(const CommandLine& line, MountArguments arguments, fuse::BackgroundStart& background) {
   arguments.mount.place.mount_point = line.mount_point;
@@ -223,9 +309,17 @@ Status Remount(const CommandLine& line, const MountArguments& arguments) {
   return fuse::MakeNamesDurable(line.mount_point);
 }
 
-int Main(const CommandLine& line) {
+int Main(CommandLine line) {
   fuse::BackgroundStart background(
       [&line](const Status& reason) { return FailureCode(line, reason); });
+  Result<std::optional<v1::MountHandover>> handover = fuse::ReceiveHandover();
+  if (!handover) return background.TellFailure(handover.error());
+  if (std::optional<v1::MountHandover>& saved = *handover) {
+    line.launch = saved->launch();
+    const Status status =
+        line.checks_takeover ? CheckTakeover(line, *saved) : TakeOver(line, *std::move(saved));
+    return status.ok() ? 0 : background.TellFailure(status);
+  }
   Result<MountArguments> arguments = Prepare(line);
   if (!arguments.has_value()) return background.TellFailure(arguments.error());
   if (line.fake || line.checks_options) return 0;
@@ -251,5 +345,6 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : cairn::UsageCode(line);
   }
-  return cairn::Main(line);
+  line.launch = cairn::fuse::DescribeLaunch(argc, argv);
+  return cairn::Main(std::move(line));
 }

@@ -35,6 +35,7 @@ void MountEnd::OnSyncFailed() {
 }
 
 Deadline MountEnd::Begin() {
+  has_begun_ = true;
   absl::MutexLock lock(&mu_);
   if (deadline_) return *deadline_;
   const bool has_waited = sync_failed_ && SystemClock().Now() - *sync_failed_ < kFailedSyncCounts;

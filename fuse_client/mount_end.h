@@ -1,6 +1,7 @@
 // The end of a mount, under one deadline that begins with the signal or the unmount.
 #pragma once
 
+#include <atomic>
 #include <optional>
 
 #include "absl/synchronization/mutex.h"
@@ -24,6 +25,7 @@ class MountEnd {
   // Starts the clock at its first call, and returns the deadline. Unless this object is gone
   // shortly after that, it reports what is unwritten and ends the process.
   Deadline Begin();
+  bool has_begun() const { return has_begun_; }
   // Syncs everything, reports the rest as lost and closes the session. Returns kIoError if a write
   // is lost or may not be on disk.
   Status Finish();
@@ -33,6 +35,7 @@ class MountEnd {
 
   MountedFileSystem& files_;
   const Duration limit_;
+  std::atomic<bool> has_begun_{false};
   absl::Notification destroyed_;
   absl::Mutex mu_;
   std::optional<BootTime> sync_failed_ ABSL_GUARDED_BY(mu_);

@@ -12,6 +12,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <fstream>
+#include <optional>
 #include <thread>
 
 #include "client/file_locks.h"
@@ -23,7 +24,10 @@
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_cache.h"
 #include "fuse_client/kernel_link.h"
+#include "fuse_client/mount_upgrade.h"
+#include "fuse_client/saved_mount.h"
 #include "fuse_client/signal_watch.h"
+#include "fuse_client/successor.h"
 
 namespace cairn::fuse {
 
@@ -210,31 +214,67 @@ Status ExplainFailedMount(const std::string& mount_point) {
   return Status(ErrorCode::kUnavailable, cause.message());
 }
 
-Status MountAndRun(fuse_session* session, MountedFileSystem& files, KernelLink& link,
-                   const SessionOptions& options) {
+// libfuse refuses all requests until it has answered INIT, so that is served before the loop.
+void ServeInheritedInit(fuse_session* session) {
+  std::thread([session] {
+    fuse_buf request{};
+    if (fuse_session_receive_buf(session, &request) > 0)
+      fuse_session_process_buf(session, &request);
+    std::free(request.mem);
+  }).join();
+}
+
+// A failure gives the mount back to the predecessor.
+Status TakeOver(fuse_session* session, MountContext& context, Takeover& takeover) {
+  const Status restored = RestoreMount(takeover.saved, takeover.files, context);
+  if (!restored.ok()) return ReturnToPredecessor(std::move(takeover.saved), restored);
+  ServeInheritedInit(session);
+  CommitTakeover(takeover.saved);
+  context.files.ContinueInherited();
+  context.upgrade->FinishTakeover(takeover.saved);
+  takeover = {};
+  return OkStatus();
+}
+
+Status MountAndRun(fuse_session* session, MountContext& context, const SessionOptions& options) {
+  MountedFileSystem& files = context.files;
+  KernelLink& link = *context.link;
+  Takeover* const takeover = options.takeover;
   const std::string& mount_point = options.mount_point;
   SignalWatch signals(session, files, [&options] {
     return options.end != nullptr ? options.end->Begin() : Deadline::After(options.timeout);
   });
   EndOnSignal(session, mount_point, signals.descriptor());
-  if (fuse_session_mount(session, mount_point.c_str()) != 0) {
+  if (takeover == nullptr && fuse_session_mount(session, mount_point.c_str()) != 0) {
     EndOnNextSignal();
     return ExplainFailedMount(mount_point);
   }
-  const std::string device = DeviceAt(mount_point);
+  const std::string device =
+      takeover == nullptr ? DeviceAt(mount_point) : takeover->saved.connection().device();
+  const int descriptor = takeover == nullptr ? fuse_session_fd(session)
+                                             : takeover->saved.connection().file_descriptor();
   AbortOnNextSignal(AbortFileOf(device));
   // The loop waits for all calls, and those that cannot be cancelled would keep the process alive.
   const auto on_disconnect = [&options] {
     if (options.hard && options.end != nullptr) options.end->Begin();
   };
-  Status status = link.Install(session, device, on_disconnect);
+  std::optional<MountUpgrade> upgrade;
+  if (options.launch != nullptr)
+    context.upgrade = &upgrade.emplace(context, session, *options.launch, mount_point);
+  Status status = link.Install(session, descriptor, device, on_disconnect);
+  if (takeover != nullptr) {
+    status = status.ok() ? TakeOver(session, context, *takeover)
+                         : ReturnToPredecessor(takeover->saved, status);
+  }
   if (status.ok()) status = RunLoop(session, options.hard);
   signals.OnLoopEnded();
+  if (upgrade) upgrade->Cancel();
   files.locks().EndWaits();  // their replies need the session
   link.Stop();
   EndMount(session, mount_point, device);
   // Of one that has not ended it unmounts whatever is at the path.
   if (HasEnded(session) || DeviceAt(mount_point) == device) fuse_session_unmount(session);
+  upgrade.reset();  // It may have been waiting for pages, which have ended with the connection.
   link.expirer().Stop();
   link.page_notifier().Stop();
   EndOnNextSignal();
@@ -247,7 +287,9 @@ Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   Greeter greeter(options);
   KernelLink link(options.root, options.squash, options.meter);
   MountContext context{files,
-                       [&greeter] { greeter.Start(); },
+                       [&greeter, is_new = options.takeover == nullptr] {
+                         if (is_new) greeter.Start();
+                       },
                        &link,
                        options.timeout,
                        options.end,
@@ -258,11 +300,13 @@ Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   fuse_session* session =
       fuse_session_new(arguments.get(), &operations, sizeof(operations), &context);
   if (session == nullptr) {
-    return Status::Error(ErrorCode::kInvalidArgument, "libfuse rejected the mount options");
+    Status refusal(ErrorCode::kInvalidArgument, "libfuse rejected the mount options");
+    if (options.takeover == nullptr) return refusal;
+    return ReturnToPredecessor(options.takeover->saved, refusal);
   }
   KernelCacheOf kernel(session, link);
   files.SetKernelCache(&kernel);
-  Status status = MountAndRun(session, files, link, options);
+  Status status = MountAndRun(session, context, options);
   files.SetKernelCache(nullptr);  // unmounted: nothing is kept any more
   context.late_replies->Close();
   fuse_session_destroy(session);

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cairn/v1/handover.pb.h"
 #include "client/file_system.h"
 #include "common/status.h"
 #include "fuse_client/mount_end.h"
@@ -13,6 +14,12 @@
 #include "monitoring/diagnostics.h"
 
 namespace cairn::fuse {
+
+// A mount that a predecessor has served.
+struct Takeover {
+  v1::MountHandover saved;
+  std::vector<OpenFilePtr> files;
+};
 
 struct SessionOptions {
   std::string source;  // shown by mount(8) and df(1); tells one cluster's mounts from another's
@@ -28,6 +35,10 @@ struct SessionOptions {
   bool hard = false;
   bool allows_commands = true;
   Diagnostics* diagnostics = nullptr;  // If it is set, so is the meter.
+  const v1::MountLaunch* launch = nullptr;  // Without it the mount cannot be upgraded.
+  // If set, that mount is served in place of a new one, and `on_answering` is not called.
+  // It is emptied once the mount is taken over.
+  Takeover* takeover = nullptr;
 };
 
 // Mounts, serves until unmounted or told by SIGTERM or SIGINT, unmounts. Callbacks run on libfuse's

@@ -37,6 +37,11 @@ class NameExpirer {
   void Revoke(InodeId inode);
   void RevokeIn(InodeId directory);
   void RevokeFiles();
+  // Returns whether a notification is under way, which may be waiting for a directory's lock.
+  bool IsNotifying() {
+    const absl::MutexLock lock(&mu_);
+    return !notifying_.empty();
+  }
 
   // Waits until the directory has no revoked name, and returns how long that took. The caller
   // may hold the lock that the expiry needs. If `may_restart` allows, a long wait therefore ends

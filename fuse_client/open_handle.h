@@ -1,4 +1,4 @@
-// What fuse_file_info::fh points to between open and release.
+// What fuse_file_info::fh stands for between open and release.
 #pragma once
 
 #include <atomic>
@@ -14,16 +14,18 @@ struct Handle {
   std::atomic<bool> was_read{false};
 };
 
-// For whoever lets go of it.
-inline Handle* HandleOf(const fuse_file_info* file) {
-  return reinterpret_cast<Handle*>(file->fh);  // NOLINT(performance-no-int-to-ptr)
+inline std::shared_ptr<Handle> HandleOf(fuse_req_t request, const fuse_file_info* file) {
+  std::shared_ptr<Handle> handle = ContextOf(request).open_files.Find(file->fh);
+  CAIRN_CHECK(handle != nullptr);
+  return handle;
 }
 
 // A copy: when the caller of a call is killed his release comes while that call is under way.
-inline OpenFilePtr FileOf(const fuse_file_info* file) { return HandleOf(file)->file; }
+inline OpenFilePtr FileOf(fuse_req_t request, const fuse_file_info* file) {
+  return HandleOf(request, file)->file;
+}
 
-inline void NoteRead(fuse_req_t request, fuse_ino_t inode, const fuse_file_info* file) {
-  Handle& handle = *HandleOf(file);
+inline void NoteRead(fuse_req_t request, fuse_ino_t inode, Handle& handle) {
   handle.was_read = true;
   if (handle.opened.is_incomplete && !handle.is_writable)
     ScopesOf(request).OnIncompleteInput(CallingActor(), InodeOf(inode), handle.opened, true);

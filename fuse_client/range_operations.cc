@@ -9,7 +9,7 @@ namespace {
 void Allocate(fuse_req_t request, fuse_ino_t inode, int mode, off_t offset, off_t length,
               fuse_file_info* file) {
   const Status allocated =
-      FileSystemOf(request).Allocate(fuse_req_ctx(request)->uid, FileOf(file), mode,
+      FileSystemOf(request).Allocate(fuse_req_ctx(request)->uid, FileOf(request, file), mode,
                                      static_cast<uint64_t>(offset), static_cast<uint64_t>(length));
   NoteWritten(request, inode);
   ReplyStatus(request, allocated);
@@ -17,18 +17,18 @@ void Allocate(fuse_req_t request, fuse_ino_t inode, int mode, off_t offset, off_
 
 void Seek(fuse_req_t request, fuse_ino_t, off_t offset, int whence, fuse_file_info* file) {
   const Result<uint64_t> found = FileSystemOf(request).Seek(
-      FileOf(file), static_cast<uint64_t>(offset), whence);
+      FileOf(request, file), static_cast<uint64_t>(offset), whence);
   if (!found.has_value()) return ReplyStatus(request, found.error());
   fuse_reply_lseek(request, static_cast<off_t>(*found));
 }
 
 void CopyRange(fuse_req_t request, fuse_ino_t origin, off_t source_offset, fuse_file_info* source,
                fuse_ino_t inode, off_t offset, fuse_file_info* file, size_t length, int) {
-  NoteRead(request, origin, source);
-  const MountedFileSystem::FileRange from{FileOf(source),
+  NoteRead(request, origin, *HandleOf(request, source));
+  const MountedFileSystem::FileRange from{FileOf(request, source),
                                           static_cast<uint64_t>(source_offset), length};
   const Result<uint64_t> copied = FileSystemOf(request).CopyRange(
-      fuse_req_ctx(request)->uid, from, FileOf(file), static_cast<uint64_t>(offset));
+      fuse_req_ctx(request)->uid, from, FileOf(request, file), static_cast<uint64_t>(offset));
   ScopesOf(request).OnRead(CallingActor(), InodeOf(origin), from, /*is_copy=*/true);
   NoteWritten(request, inode);
   if (!copied.has_value()) return ReplyStatus(request, copied.error());

@@ -214,7 +214,8 @@ void WriteScopes::End(uint64_t handle) {
   files_.OnJobInterrupted(scope.job.subject, unconfirmed, scope.began);
   scope.earlier->Finish(scope.files_written);
   const std::string history = scope.earlier->Describe(unconfirmed);
-  if (!unconfirmed.empty() && scope.job.store_history) scope.job.store_history(history);
+  if (!unconfirmed.empty() && scope.job.history_writer)
+    files_.StoreHistorySoon(*scope.job.history_writer, scope.job.subject, history);
   const absl::MutexLock lock(&mu_);
   Remember(scope, history);
 }

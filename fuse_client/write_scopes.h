@@ -91,6 +91,10 @@ class WriteScopes {
   void OnPageWritten(InodeId file);
   void OnReleased(uint64_t handle);
 
+  // For a handover (decision 0072).
+  void Save(v1::SavedScopes& saved);
+  void Restore(const v1::SavedScopes& saved);
+
  private:
   static constexpr size_t kMinFilesToPrune = 4096;
 
@@ -138,6 +142,8 @@ class WriteScopes {
     InodeId file;
   };
 
+  static void SaveScope(const Scope& scope, v1::SavedScope& saved);
+  Scope RestoreScope(const v1::SavedScope& saved);
   std::vector<InodeId> FindMapped(Actor owner, const Lineage& lineage);
   void OnScopesChanged() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void End(uint64_t handle) ABSL_LOCKS_EXCLUDED(mu_);

@@ -9,6 +9,7 @@
 #include "fuse_client/command_caller.h"
 #include "fuse_client/diagnosis_operations.h"
 #include "fuse_client/fuse_bridge.h"
+#include "fuse_client/mount_upgrade.h"
 
 namespace cairn::fuse {
 
@@ -39,6 +40,7 @@ void GetXattr(fuse_req_t request, fuse_ino_t inode, const char* name, size_t siz
     const ScopedWait waiting(WaitCause::kChunkserver);
     return AnswerSyncRequest(request, InodeOf(inode), size, asked);
   }
+  if (std::string_view(name) == kUpgradeAttribute) return AnswerUpgradeRequest(request, size);
   if (IsDiagnosisAttribute(name)) {
     const ScopedWait waiting(WaitCause::kSampling);
     const Result<std::string> value = ReadDiagnosisAttribute(request, name);

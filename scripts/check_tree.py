@@ -20,6 +20,8 @@ MAX_PUBLIC_FIELDS = 12
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
             "client", "monitoring", "health"]
 COVERED_BY = {
+    **dict.fromkeys(["client/locks/lock_handover.cc", "client/metadata/session_handover.cc",
+                     "client/write/file_writer_handover.cc"], "tests/client/handover_test.cc"),
     **dict.fromkeys(["chunkserver/replication/layers/layer_calls.cc",
                      "chunkserver/replication/layers/stored_layer.cc"],
                     "tests/chunkserver/replication/layers/coded_chunk_test.cc"),

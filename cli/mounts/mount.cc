@@ -1,5 +1,6 @@
 #include <sys/mman.h>
 #include <sys/wait.h>
+#include <sys/auxv.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -10,6 +11,7 @@
 #include "cli/dev/clients.h"
 #include "cli/dev/servers.h"
 #include "cli/mounts/mount_texts.h"
+#include "cli/mounts/mount_upgrade.h"
 #include "cli/verb.h"
 #include "common/descriptor.h"
 #include "common/mount_table.h"
@@ -27,6 +29,7 @@ struct MountOptionsGiven {
   bool foreground = false;
   bool print_fstab = false;
   bool print_unit = false;
+  bool upgrade = false;
 };
 
 Status Execute(std::vector<std::string> arguments) {
@@ -156,9 +159,24 @@ Result<ExitCode> Print(const MountOptionsGiven& given, const Console& console) {
   return ExitCode::kOk;
 }
 
+// Keeps the symbolic links through which this program was started. One of them may be switched to
+// a new release, and an upgrade of the mount executes the same path again.
+Result<std::string> FindFuseProgram() {
+  ASSIGN_OR_RETURN(const std::string resolved, SiblingProgram("cairn-fuse"));
+  std::error_code error;
+  std::filesystem::path path = reinterpret_cast<const char*>(  // NOLINT(performance-no-int-to-ptr)
+      ::getauxval(AT_EXECFN));
+  while (!error) {
+    const std::filesystem::path sibling = path.parent_path() / "cairn-fuse";
+    if (std::filesystem::equivalent(sibling, resolved, error)) return sibling.string();
+    path = path.parent_path() / std::filesystem::read_symlink(path, error);
+  }
+  return resolved;
+}
+
 Result<ExitCode> Mount(const MountOptionsGiven& given, const Console& console) {
   ASSIGN_OR_RETURN(std::vector<std::string> arguments, ArgumentsFor(given));
-  ASSIGN_OR_RETURN(const std::string program, SiblingProgram("cairn-fuse"));
+  ASSIGN_OR_RETURN(const std::string program, FindFuseProgram());
   arguments.insert(arguments.begin(), program);
   if (given.cluster.json && !given.foreground) return MountAndAnswerInJson(arguments, console);
   if (given.foreground) arguments.push_back("-f");
@@ -175,15 +193,21 @@ void AddMountVerb(CLI::App& app, Action& chosen) {
   verb.add_option("source", given->first,
                   "HOST[:PORT],...[:/DIRECTORY] or :/DIRECTORY (default: the configured cluster)")
       ->required();
-  verb.add_option("mount_point", given->second, "An existing directory");
-  verb.add_option("-o", given->options, "Mount options, comma-separated");
-  verb.add_flag("-f,--foreground", given->foreground, "Stay in the foreground");
+  CLI::Option* second = verb.add_option("mount_point", given->second, "An existing directory");
+  CLI::Option* options = verb.add_option("-o", given->options, "Mount options, comma-separated");
+  CLI::Option* foreground =
+      verb.add_flag("-f,--foreground", given->foreground, "Stay in the foreground");
   CLI::Option* fstab = verb.add_flag("--print-fstab", given->print_fstab,
                                      "Print an /etc/fstab line instead of mounting");
-  verb.add_flag("--print-unit", given->print_unit, "Print a systemd unit instead of mounting")
-      ->excludes(fstab);
+  CLI::Option* unit =
+      verb.add_flag("--print-unit", given->print_unit, "Print a systemd unit instead of mounting")
+          ->excludes(fstab);
+  verb.add_flag("--upgrade", given->upgrade,
+                "Switch an existing mount to the installed cairn-fuse, without unmounting")
+      ->excludes(second, options, foreground, fstab, unit);
   verb.callback([&chosen, given] {
     chosen = [given](const Console& console) {
+      if (given->upgrade) return UpgradeMount(given->first, given->cluster.json, console);
       if (given->print_fstab || given->print_unit) return Print(*given, console);
       return Mount(*given, console);
     };

@@ -8,10 +8,15 @@ namespace cairn {
 
 namespace {
 
+std::string VersionCell(const v1::SessionStatus& session) {
+  if (session.version().empty()) return "?";
+  return session.is_outdated() ? session.version() + " (old)" : session.version();
+}
+
 // Only the leader hears the mounts.
 void PrintSessions(const v1::GetStatusResponse& status, bool led, const Console& console) {
-  Table table(
-      {"SESSION", "HOST", "MOUNT POINT", "SINCE", "SILENT", "OPEN FILES", "LOCKS", "LEASES"});
+  Table table({"SESSION", "HOST", "MOUNT POINT", "SINCE", "SILENT", "OPEN FILES", "LOCKS", "LEASES",
+               "VERSION"});
   const auto heard = [led](std::string text) { return led ? std::move(text) : "?"; };
   for (const v1::SessionStatus& session : status.sessions()) {
     const bool quiet =
@@ -20,7 +25,7 @@ void PrintSessions(const v1::GetStatusResponse& status, bool led, const Console&
                LocalTime(session.opened().seconds()),
                heard(fmt::format("{:.1f} s", static_cast<double>(session.silent_ms()) / 1000)),
                heard(std::to_string(session.open_files())), std::to_string(session.locks()),
-               heard(std::to_string(session.leases()))},
+               heard(std::to_string(session.leases())), VersionCell(session)},
               quiet ? Colour::kWarning : Colour::kNone);
   }
   table.Print(console);

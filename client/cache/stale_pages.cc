@@ -36,6 +36,17 @@ void Lapses::OnReply(BootTime sent, uint64_t term) {
   heard_ = std::max(heard_, sent);
 }
 
+Lapses::Renewal Lapses::LastRenewal() const {
+  absl::MutexLock lock(&mu_);
+  return {heard_, term_};
+}
+
+void Lapses::Inherit(Renewal renewal) {
+  absl::MutexLock lock(&mu_);
+  heard_ = renewal.sent;
+  term_ = renewal.term;
+}
+
 uint64_t Lapses::Latest() const {
   absl::MutexLock lock(&mu_);
   if (clock_.Now() - heard_ >= timing::kMountLease) return ended_ + 1;

@@ -37,6 +37,15 @@ class Lapses {
   // Returns whether the lapse has ended. Only then is it known whether the leader is the same.
   bool AwaitEnd(uint64_t lapse, Deadline deadline) const;
 
+  // When the last answered request was sent, and the term of its leader. A successor goes on from
+  // there, so that a short handover is no lapse.
+  struct Renewal {
+    BootTime sent;
+    uint64_t term = 0;
+  };
+  Renewal LastRenewal() const;
+  void Inherit(Renewal renewal);
+
  private:
   const Clock& clock_;
   mutable absl::Mutex mu_;

@@ -102,6 +102,11 @@ bool FileTokens::IsGone() const {
   return rights_.is_gone;
 }
 
+FileTokens::Rights FileTokens::rights() const {
+  absl::MutexLock lock(&mu_);
+  return rights_;
+}
+
 v1::Caller FileTokens::Writer() const {
   absl::MutexLock lock(&mu_);
   return rights_.write.opener;

@@ -67,6 +67,7 @@ class FileTokens {
   // Returns whether a snapshot or a clone shares blocks of the file, so that overwrites need space.
   bool WritesAboveBase() const;
   bool IsGone() const;
+  Rights rights() const;
 
   // Replaces the read or the write token, unless another one has replaced `old` meanwhile.
   void Replace(TokenUse use, const std::string& old, const std::string& renewed);

@@ -61,6 +61,8 @@ class DelegationState {
   void OnRecall(InodeId wanted);
   // Returns the delegation after the queued changes, and asks for no other.
   void Disable();
+  bool is_disabled() const { return disabled_; }
+  bool is_active() const { return active_; }
 
   // Losses. While the mount is halted, its callers refuse every change and every fsync (rule L13).
 

@@ -9,6 +9,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "client/file_locks.h"
 #include "common/clock.h"
 #include "common/ids.h"
@@ -67,6 +68,12 @@ class HeldLocks {
   std::vector<LostLock> HeldOutside(SessionId session) const;
   // Returns the inode of each owner that may hold a lock under the session, or is asking for one.
   std::vector<InodeId> InodesOf(SessionId session) const;
+
+  // `files` are the saved descriptors, in their order. Returns kBusy during a release.
+  Status Save(SessionId session, const std::vector<const OpenFile*>& files,
+              v1::SavedLocks& saved) const;
+  void Restore(SessionId session, const std::vector<const OpenFile*>& files,
+               const v1::SavedLocks& saved);
 
  private:
   struct Holding {

@@ -115,7 +115,7 @@ void LockManager::UndoGrant(const Attempt& attempt) {
   const Status status = Release(background_metadata_, attempt.owner, attempt.first, attempt.last);
   EndRelease(attempt.owner);
   if (!IsTransient(status.code())) return;
-  pool_.RunAfter(timing_.poll_interval, [this, attempt] { UndoGrant(attempt); });
+  RetryLater([this, attempt] { UndoGrant(attempt); });
 }
 
 Result<FileLock> LockManager::Test(const std::shared_ptr<OpenFile>& file, const FileLock& lock) {
@@ -187,7 +187,9 @@ void LockManager::Await(uint64_t wait, const std::shared_ptr<OpenFile>& file, co
   const Attempt attempt = Begin(*handles_.for_request(file), lock);
   v1::LockRequest request = RequestOf(attempt.owner, lock);
   request.set_wait(true);
-  const Result<v1::LockResponse> reply = metadata_->Lock(request, attempt.owner.session);
+  const Result<v1::LockResponse> reply = ContinueInheritedWait(request)
+                                             ? v1::LockResponse()
+                                             : metadata_->Lock(request, attempt.owner.session);
   const bool lost = !reply.has_value() && IsTransient(reply.error().code());
   {
     absl::MutexLock guard(&mu_);
@@ -397,10 +399,18 @@ void LockManager::EndRelease(const LockOwner& owner) {
   if (metadata_->session().Current() != owner.session) held_.Forget(owner);
 }
 
+void LockManager::RetryLater(std::function<void()> release) {
+  ++retried_releases_;
+  pool_.RunAfter(timing_.poll_interval, [this, release = std::move(release)] {
+    release();
+    --retried_releases_;
+  });
+}
+
 // The retry is skipped if the owner has locked again. Its next close then releases all its locks.
 void LockManager::ReleaseLater(const LockOwner& owner) {
   const uint64_t last_request = held_.LastRequest(owner);
-  pool_.RunAfter(timing_.poll_interval, [this, owner, last_request] {
+  RetryLater([this, owner, last_request] {
     if (held_.BeginRelease(owner, last_request)) ReleaseWithRetry(background_metadata_, owner);
   });
 }

@@ -3,6 +3,7 @@
 // decision, and also periodically, so that a lost notification does no harm.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -62,6 +63,11 @@ class LockManager final : public FileLocks {
   // Reports that the metaserver has decided these queued requests (ListenResponse.locks).
   void OnDecided(const std::vector<uint64_t>& sequences);
 
+  // As in HeldLocks. A wait keeps its request and its place in the queue (rule L8), if Await() is
+  // called for the same lock after Restore().
+  Status Save(const std::vector<const OpenFile*>& files, v1::SavedLocks& saved) const;
+  void Restore(const std::vector<const OpenFile*>& files, const v1::SavedLocks& saved);
+
  private:
   // Every retry of a cancel must have the same request id. A new request would find nothing to
   // cancel and would report the lock as granted (rule L8: the log decides between grant and
@@ -109,6 +115,8 @@ class LockManager final : public FileLocks {
   // Releases a lock whose caller was killed. The owner keeps what it held before or requested
   // later.
   void UndoGrant(const Attempt& attempt);
+  // Gives the request the id of an equal one that the predecessor has queued, if there is one.
+  bool ContinueInheritedWait(v1::LockRequest& request);
   // Marks the wait as queued after its first request has returned, and starts polling.
   void Enqueue(uint64_t wait);
   Status Release(MetadataClient& metadata, const LockOwner& owner, uint64_t first, uint64_t last);
@@ -117,6 +125,7 @@ class LockManager final : public FileLocks {
   // Ends a release that no program waits for. Nothing is kept of an owner whose session is lost.
   void EndRelease(const LockOwner& owner);
   void ReleaseLater(const LockOwner& owner);
+  void RetryLater(std::function<void()> release);
   uint64_t ReleasesEnded() const;
   // Waits for ReleaseFile() calls that had not finished when ReleasesEnded() returned `ended`.
   // Returns true if there were any and they have now finished.
@@ -143,6 +152,8 @@ class LockManager final : public FileLocks {
   std::map<uint64_t, Wait> waits_ ABSL_GUARDED_BY(mu_);
   // The requests whose decision arrived before the reply that said they were queued.
   std::set<uint64_t> decided_early_ ABSL_GUARDED_BY(mu_);
+  std::vector<v1::LockRequest> inherited_waits_ ABSL_GUARDED_BY(mu_);
+  std::atomic<int> retried_releases_{0};
   bool poll_timer_armed_ ABSL_GUARDED_BY(mu_) = false;
   // These two count ReleaseFile() calls that had locks to release.
   uint64_t releases_begun_ ABSL_GUARDED_BY(mu_) = 0;

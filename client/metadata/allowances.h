@@ -11,6 +11,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "cairn/v1/metadata.pb.h"
 #include "common/clock.h"
 #include "namespace/quota_id.h"
@@ -104,6 +105,10 @@ class Allowances {
   // Returns the recalled ones, on the same condition as RequestFor().
   v1::ReturnAllowancesRequest TakeReturns();
   void OnReturned(SessionId session, const v1::AllowancesResponse& reply);
+
+  // The successor counts all that was granted as spent. REQUIRES: every charge is committed.
+  void Save(v1::SavedAllowances& saved) const;
+  void Restore(SessionId session, const v1::SavedAllowances& saved);
 
  private:
   // The counts only grow, and finished <= spent <= granted.

@@ -11,6 +11,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "client/cache/metadata_cache.h"
 #include "client/delegation/delegation_state.h"
 #include "client/metadata/leader_channel.h"
@@ -128,6 +129,10 @@ class Delegation {
   SessionId SessionAtRisk();
   // Returns how often changes were lost.
   uint64_t losses() const;
+
+  // Returns kBusy unless the delegation is returned.
+  Status Save(v1::SavedSession& saved);
+  void Restore(const v1::SavedSession& saved);
 
  private:
   void RunSender();

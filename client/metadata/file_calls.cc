@@ -27,6 +27,7 @@ void FileCalls::Call(ChannelPool& channels, v1::Method method, const v1::Caller&
   if (!call) return done(Fail(call.error()));
   if (!call->changes && call->wait_ms == 0) return done(Read(method, *call->request));
   if (!call->changes) {
+    if (origin.on_waiting) origin.on_waiting();
     const std::chrono::milliseconds wait(std::min(call->wait_ms, kLongestWaitMs));
     const auto finish = [done](Result<RawReply> reply) { done(BodyOf(std::move(reply))); };
     return channels.Get(leader_.LeaderAddress())

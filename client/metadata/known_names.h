@@ -11,6 +11,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "common/ids.h"
 
 namespace cairn::client {
@@ -47,6 +48,10 @@ class KnownNames {
   // Where an ancestor is unknown, the path begins with its number, as in "<inode 7>/a/b".
   std::string PathOf(InodeId inode) const;
   size_t size() const;
+
+  // No file is marked at a handover.
+  void Save(v1::SavedNames& saved) const;
+  void Restore(const v1::SavedNames& saved);
 
  private:
   struct Place {

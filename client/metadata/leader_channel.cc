@@ -252,6 +252,7 @@ LeaderChannel::ProbeResult LeaderChannel::Ask(Channel& channel, LeaderFinder::Ro
   round.heard.push_back(ServerId(answer->server()));
   if (answer->leader() != 0) round.named = ServerId(answer->leader());
   const bool leads = answer->leader() != 0 && answer->leader() == answer->server();
+  if (leads) leader_answer_ = *answer;
   return leads ? ProbeResult::kLeads : ProbeResult::kFollows;
 }
 

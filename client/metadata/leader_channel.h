@@ -9,6 +9,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "common/backoff.h"
 #include "rpc/channel_pool.h"
 #include "rpc/leader_finder.h"
@@ -65,6 +66,10 @@ class LeaderChannel {
   // periodically, because a mount may outlive every metaserver it was started with.
   void LearnMembers(Deadline deadline);
 
+  // The members and the leader, for a successor (decision 0072).
+  void Save(v1::SavedSession& saved);
+  void Restore(const v1::SavedSession& saved);
+
  private:
   using ChannelPointer = std::shared_ptr<Channel>;
   // The retry state of one call.
@@ -106,6 +111,7 @@ class LeaderChannel {
   std::atomic<int> silent_rounds_{0};  // Rounds without an answer since the last quick one.
   absl::Mutex mu_;
   LeaderFinder members_ ABSL_GUARDED_BY(mu_);
+  v1::FindLeaderResponse leader_answer_ ABSL_GUARDED_BY(mu_);
   ChannelPointer current_ ABSL_GUARDED_BY(mu_);  // The next request goes here.
   ChannelPointer leader_ ABSL_GUARDED_BY(mu_);   // The last round found it. It may be null.
   // Thousands of calls may wait, and each unlock would evaluate all their conditions.

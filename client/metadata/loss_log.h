@@ -81,6 +81,9 @@ class LossLog {
   std::optional<v1::MountLoss> NextReport(bool at_once);
   void OnReported(uint64_t number);
 
+  void Save(v1::SavedLosses& saved) const;
+  void Restore(const v1::SavedLosses& saved);
+
  private:
   struct Loss {
     std::vector<InodeId> ancestry;  // It begins with the file itself.

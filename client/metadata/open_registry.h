@@ -11,6 +11,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/handover.pb.h"
 #include "cairn/v1/metadata.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
@@ -103,6 +104,10 @@ class OpenRegistry {
   void SetIdleCount(size_t count) { idle_.store(count, std::memory_order_relaxed); }
   // Returns the number of held files that are not idle, for operators.
   size_t CountInUse() const;
+
+  // Saves the write intents. The holds come back with their files.
+  void Save(v1::SavedSession& saved) const;
+  void Restore(const v1::SavedSession& saved);
 
  private:
   struct Hold {

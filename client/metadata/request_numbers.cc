@@ -1,5 +1,7 @@
 #include "client/metadata/request_numbers.h"
 
+#include <algorithm>
+
 #include "common/backoff.h"
 
 namespace cairn::client {
@@ -31,6 +33,11 @@ bool RequestNumbers::AwaitRoom(const Deadline& deadline) {
     return unanswered_.empty() || next_ - *unanswered_.begin() < kMostSince;
   };
   return AwaitUntil(mu_, has_room, deadline);
+}
+
+uint64_t RequestNumbers::SkipTo(uint64_t least) {
+  absl::MutexLock lock(&mu_);
+  return next_ = std::max(next_, least);
 }
 
 void HeldNumber::Renew() {

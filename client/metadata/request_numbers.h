@@ -29,6 +29,8 @@ class RequestNumbers {
   // of replies. Returns false on timeout. Only requests that an application waits for call it; the
   // others are few and must make progress.
   bool AwaitRoom(const Deadline& deadline);
+  // Skips all numbers below `least`, and returns the next one.
+  uint64_t SkipTo(uint64_t least);
 
  private:
   absl::Mutex mu_;

@@ -61,6 +61,13 @@ class Session {
   // Stops the background thread, reports the last losses and closes the session.
   void Stop(Deadline deadline);
 
+  // Returns kBusy while anything that the leader has to hear is unsent (decision 0072).
+  Status Save(v1::SavedSession& saved);
+  // Takes the session over without a request, so the leader keeps its leases, open files and locks.
+  // REQUIRES: the client id is that of `saved`. Continue() follows in place of Start().
+  void Restore(const v1::SavedSession& saved);
+  void Continue();
+
   SessionId Current() const;  // Returns 0 while there is no session.
   // Returns kIoError if `session`, under which `inode` was opened, has been lost (rule L1).
   Status CheckAlive(SessionId session, InodeId inode) const;

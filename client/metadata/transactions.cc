@@ -91,7 +91,15 @@ void Transactions::EndOwner(uint64_t owner) {
   const absl::MutexLock lock(&mu_);
   const auto ended = owners_.extract(owner);
   if (ended.empty()) return;
-  pool_.Submit([this, owner, holdings = ended.mapped()] { EndLocks(owner, holdings); });
+  EndLocksAfter(Duration::zero(), owner, ended.mapped());
+}
+
+void Transactions::EndLocksAfter(Duration delay, uint64_t owner, const Holdings& holdings) {
+  ++ending_;
+  pool_.RunAfter(delay, [this, owner, holdings] {
+    EndLocks(owner, holdings);
+    --ending_;
+  });
 }
 
 // The end of the session ends the locks too.
@@ -99,7 +107,7 @@ void Transactions::EndLocks(uint64_t owner, Holdings holdings) {
   if (session_.Current() != holdings.session) return;
   if (holds_job_(holdings.last_job, holdings.waited)) {
     holdings.waited += kHeldJobRecheck;
-    return pool_.RunAfter(kHeldJobRecheck, [this, owner, holdings] { EndLocks(owner, holdings); });
+    return EndLocksAfter(kHeldJobRecheck, owner, holdings);
   }
   v1::CloseRequest request;
   request.set_session(holdings.session.value);
@@ -108,8 +116,7 @@ void Transactions::EndLocks(uint64_t owner, Holdings holdings) {
       leader_.Call(v1::METADATA_CLOSE, request, Deadline::After(kEndLocksTimeout)).reply);
   if (ended.code() == ErrorCode::kUnknownSession) return session_.Lost(holdings.session);
   if (ended.ok() && !std::exchange(holdings.is_unsure, false)) return;
-  pool_.RunAfter(ended.ok() ? kLateTransaction : kEndLocksTimeout,
-                 [this, owner, holdings] { EndLocks(owner, holdings); });
+  EndLocksAfter(ended.ok() ? kLateTransaction : kEndLocksTimeout, owner, holdings);
 }
 
 }  // namespace cairn::client

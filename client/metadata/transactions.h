@@ -1,6 +1,7 @@
 // Runs transactions for the programs on this mount, under the mount's session.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -37,6 +38,10 @@ class Transactions {
   // Ends the owner's locks in the background.
   void EndOwner(uint64_t owner);
 
+  // Returns kBusy while locks are being ended.
+  Status Save(v1::SavedLocks& saved);
+  void Restore(const v1::SavedLocks& saved);
+
  private:
   struct Holdings {
     SessionId session;
@@ -49,6 +54,7 @@ class Transactions {
                           Deadline deadline);
   void NoteHoldings(const v1::TransactRequest& request, bool is_unsure);
   void NoteTakenJob(const v1::TransactRequest& request, const std::string& reply);
+  void EndLocksAfter(Duration delay, uint64_t owner, const Holdings& holdings);
   void EndLocks(uint64_t owner, Holdings holdings);
 
   LeaderChannel& leader_;
@@ -56,6 +62,7 @@ class Transactions {
   ThreadPool& pool_;
   const Duration timeout_;
   const HoldsJob holds_job_;
+  std::atomic<int> ending_{0};
   absl::Mutex mu_;
   absl::flat_hash_map<uint64_t, Holdings> owners_ ABSL_GUARDED_BY(mu_);
 };

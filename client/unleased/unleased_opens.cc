@@ -121,17 +121,45 @@ Result<MountedFileSystem::Opened> UnleasedOpens::Open(const Identity& who, Inode
       session.opens().OnOpened(handle->held_under, inode);
     }
   }
-  {
-    const absl::MutexLock lock(&mu_);
-    std::vector<HandlePtr>& all = handles_[inode];
-    handle->shared = all.empty() ? std::make_shared<OpenInode>(found) : all.front()->shared;
-    all.push_back(handle);
-    ++count_;
-  }
-  handle->shared->Learn(found);
+  AddHandle(handle);
   Entry entry = EntryOfPeeked(*found, Stamp());
   entry.keep_cache = found->has_current_pages;
   return MountedFileSystem::Opened{entry, handle};
+}
+
+void UnleasedOpens::AddHandle(const HandlePtr& handle) {
+  {
+    const absl::MutexLock lock(&mu_);
+    std::vector<HandlePtr>& all = handles_[handle->inode];
+    handle->shared =
+        all.empty() ? std::make_shared<OpenInode>(handle->opened) : all.front()->shared;
+    all.push_back(handle);
+    ++count_;
+  }
+  handle->shared->Learn(handle->opened);
+}
+
+void UnleasedOpens::Save(const OpenFilePtr& file, v1::SavedDescriptor& saved) {
+  Handle& handle = Handle::Of(file);
+  *saved.mutable_opener() = ToCaller(handle.opener);
+  saved.set_is_held(handle.held_under != SessionId());
+  const absl::MutexLock lock(&handle.shared->mu);
+  *saved.mutable_unleased() = handle.shared->newest->entry;
+}
+
+OpenFilePtr UnleasedOpens::Restore(const Identity& opener, const v1::SavedDescriptor& saved) {
+  const auto peeked = std::make_shared<PeekedInode>();
+  peeked->entry = saved.unleased();
+  if (!parts_.tree.may_lag()) peeked->stamp.promise = std::make_shared<Promise>();
+  const auto handle = std::make_shared<Handle>(opener, peeked, saved.flags());
+  if (saved.is_held()) {
+    Session& session = parts_.tree.parts().session;
+    handle->held_under = session.Current();
+    session.opens().Retain(handle->inode);
+  }
+  AddHandle(handle);
+  handle->shared->version = 0;  // The kernel's pages may be older than the entry.
+  return handle;
 }
 
 OpenFilePtr UnleasedOpens::Release(const OpenFilePtr& file) {

@@ -66,6 +66,11 @@ class UnleasedOpens {
   // Does that for all files, because no call may come for one that is only mapped.
   void LeaseAllThawed();
 
+  // The promises of a frozen tree are not passed on, so its restored files count as thawed.
+  // REQUIRES: no ordinary handle stands behind the file.
+  static void Save(const OpenFilePtr& file, v1::SavedDescriptor& saved);
+  OpenFilePtr Restore(const Identity& opener, const v1::SavedDescriptor& saved);
+
  private:
   class Handle;
   struct OpenInode;
@@ -73,6 +78,7 @@ class UnleasedOpens {
 
   Result<PeekedPtr> FindContents(const Identity& who, InodeId inode, bool is_cache_suspect,
                                  std::optional<Deadline> deadline = std::nullopt);
+  void AddHandle(const HandlePtr& handle);
   Result<std::shared_ptr<ImmutableFile>> FileOf(Handle& handle, bool is_cache_suspect);
   Status RefreshMap(const ImmutableFile& file, Deadline deadline);
   Result<OpenFilePtr> Lease(Handle& handle, Duration timeout);

@@ -39,6 +39,7 @@ class FileReferences {
     owes_event_ = has_feed && has_writers();
     return std::exchange(is_moving_, false) || owes_event_;
   }
+  void InheritOwedEvent() { owes_event_ = true; }
   bool owes_event() const { return owes_event_ && has_writers(); }
   // Returns true once, if the handle that is about to be removed must cause the event.
   bool TakeOwedEvent() { return handles_ == 1 && std::exchange(owes_event_, false) && !unlinked_; }

@@ -235,6 +235,13 @@ class FileWriter final : public ReadableFile {
   // Returns nullopt while the file has handles or unfinished work.
   std::optional<IdleState> StateIfIdle() const;
 
+  // Handovers (decision 0072).
+
+  // Returns kBusy while a write is not on disk, or a commit is due.
+  Status Save(v1::SavedFile& saved) const;
+  // REQUIRES: it has learned the entry, and has all its handles.
+  void Restore(const v1::SavedFile& saved);
+
   // Replies of the metaserver.
 
   void Learn(const v1::EntryResponse& entry) override;

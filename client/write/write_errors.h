@@ -23,6 +23,12 @@ class WriteErrors {
     unreported_ = true;
   }
 
+  void Restore(const Status& last, uint64_t count, bool is_unreported) {
+    last_ = last;
+    count_ = count;
+    unreported_ = is_unreported;
+  }
+
   Cursor CursorForNewHandle() const { return unreported_ ? count_ - 1 : count_; }
   // Returns the latest error if the cursor has not seen it, and advances the cursor.
   Status Take(Cursor& cursor) {

@@ -129,9 +129,9 @@ class MountTest : public ::testing::Test {
   FakeCluster cluster_;
   std::unique_ptr<MountedFileSystem> mount_;
   InodeId inode_;  // of the file created last
+  MountOptions mounted_with_;
 
  private:
-  MountOptions mounted_with_;
   bool cuts_new_files_ = false;
 };
 

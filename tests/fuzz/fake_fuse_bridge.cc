@@ -42,18 +42,19 @@ const fuse_req* current_request = nullptr;
 void SendIoctl(fuse_req& request, InodeId inode, unsigned command, std::string_view input) {
   fuse_lowlevel_ops operations{};
   AddIoctlOperations(operations);
-  // Taking a directory's handle for a file's dereferences null.
-  Handle handle;
+  // Taking a directory's handle for a file's fails a check.
   fuse_file_info file{};
-  if (!request.directory) file.fh = reinterpret_cast<uint64_t>(&handle);
+  if (!request.directory) file.fh = request.mount.open_files.Add(std::make_shared<Handle>());
   current_request = &request;
   operations.ioctl(&request, inode.value, command, nullptr, &file,
                    request.directory ? FUSE_IOCTL_DIR : 0, input.data(), input.size(),
                    _IOC_SIZE(command));
   current_request = nullptr;
+  if (!request.directory) request.mount.open_files.Release(file.fh);
 }
 
-std::shared_ptr<DescriptorCalls> CallsOf(const fuse_file_info* /*directory*/) {
+std::shared_ptr<DescriptorCalls> CallsOf(fuse_req_t /*request*/,
+                                         const fuse_file_info* /*directory*/) {
   CAIRN_CHECK(current_request->directory != nullptr);
   return current_request->directory;
 }
@@ -79,6 +80,8 @@ Result<CoveredInodes> FindCoveredInodes(fuse_req_t /*request*/, const Identity& 
 }
 
 void AllowInterrupt(fuse_req_t /*request*/) {}
+
+void AllowRepeat(fuse_req_t /*request*/) {}
 
 std::vector<uint32_t> ListChildrenOf(uint32_t /*process*/) {
   return {};

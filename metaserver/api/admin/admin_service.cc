@@ -57,6 +57,8 @@ Status AddRows(const AdminServiceParts& parts, const ReadView& view,
   ASSIGN_OR_RETURN(const auto repair, LoadRow<v1::RepairRecord>(view, schema::RepairKey()));
   if (repair) *response.mutable_repair() = *repair;
   ASSIGN_OR_RETURN(const auto locks, CountLocks(view));
+  std::map<SessionId, v1::ActivityReport> reports;
+  if (parts.sessions != nullptr) reports = parts.sessions->Activity();
   const auto visit = [&](std::string_view, const v1::SessionRecord& record) {
     v1::SessionStatus& session = *response.add_sessions();
     session.set_session(record.id());
@@ -67,6 +69,9 @@ Status AddRows(const AdminServiceParts& parts, const ReadView& view,
     if (parts.open_files) session.set_open_files(parts.open_files(id));
     if (parts.silence) session.set_silent_ms(Milliseconds(parts.silence(id)));
     if (parts.leases) session.set_leases(parts.leases(id));
+    session.set_version(reports[id].version());
+    session.set_is_outdated(!session.version().empty() &&
+                            strverscmp(session.version().c_str(), CAIRN_VERSION) < 0);
     const auto held = locks.find(id);
     if (held != locks.end()) session.set_locks(held->second);
     return response.sessions_size() < kMaxSessionsListed;

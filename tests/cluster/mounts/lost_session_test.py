@@ -35,7 +35,7 @@ HOLDERS = {
 
 PROGRAM = """
 import errno, fcntl, mmap, os, resource, sys
-resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
+resource.setrlimit(resource.RLIMIT_NOFILE, (16384, 16384))
 def at(name, flags=os.O_RDONLY):
     return os.open(f"{sys.argv[1]}/{name}", flags)
 for line in sys.stdin:
