@@ -1,6 +1,7 @@
 ---
 # Installs other packages and restarts the servers one at a time. It stops at the first host that
-# does not recover. It changes no configuration, remounts nothing and does not finalize the upgrade.
+# does not recover. Mounts switch to the new program without being unmounted. It changes no
+# configuration and does not finalize the upgrade.
 - name: Check the inventory
   ansible.builtin.import_playbook: check_inventory.yml
 
@@ -55,3 +56,18 @@
         tasks_from: packages
       vars:
         cairn_upgrade: true
+
+- name: Upgrade the mounts
+  hosts: cairn_clients
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Load the shared variables
+      ansible.builtin.import_role:
+        name: common
+        tasks_from: variables
+
+    - name: Switch the mounts to the new program
+      ansible.builtin.import_role:
+        name: client
+        tasks_from: upgrade
