@@ -7,11 +7,12 @@ import time
 from collections.abc import Callable, Iterator
 
 from chunk_files import chunk_files
+from harness import run
 from loop_disks import take_all_room
 from machines import ServerHost
 from recovery import NOTICES, await_healthy, eventually
 from report import Report
-from team_cluster import METASERVERS, SERVER_MBIT, WORKSTATION, TeamCluster
+from team_cluster import METASERVERS, MOUNTS, SERVER_MBIT, WORKSTATION, TeamCluster
 from workload import DATA, HOME, PROJECTS, SCRATCH
 
 LOST_WRITES = r"Input/output error|I/O error|were lost|lost writes|aborted: .* lost power"
@@ -23,7 +24,7 @@ class Faults:
     """One fault at a time. Servers are started again within the timeout of the mounts."""
 
     NAMES = ("restart", "power_cut", "full_disk", "replacement", "crash", "blackout", "partition",
-             "freeze", "slow_link", "long_outage", "pool_change", "relayout")
+             "freeze", "slow_link", "long_outage", "pool_change", "relayout", "mount_upgrade")
 
     def __init__(self, cluster: TeamCluster, report: Report, seed: int,
                  keeps_moving: bool = False) -> None:
@@ -109,6 +110,13 @@ class Faults:
             cluster.admin("layout", "set", path, "-R", "--less-safe", *layout, check=False)
             cluster.admin("layout", "apply", path, "-R", "--less-safe")
         self._wait(10, 20)
+
+    def mount_upgrade(self) -> None:
+        """Each mount replaces its program twice."""
+        for mount in MOUNTS * 2:
+            point = self._cluster.root / mount.name
+            self._report.log("  " + run(self._cluster.bin / "cairn", "mount", "--upgrade",
+                                        point).stdout.strip())
 
     def partition(self) -> None:
         self._cluster.network.cut(self._choose_host().name)
