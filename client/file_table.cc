@@ -29,7 +29,7 @@ Result<FileStatePtr> FileTable::Acquire(const v1::EntryResponse& entry, SessionI
   absl::MutexLock lock(&mu_);
   const auto closed = closed_.find(inode);
   if (closed != closed_.end() && closed->second.session == session &&
-      closed->second.state.attributes.version() > entry.attributes().version()) {
+      closed->second.version > entry.attributes().version()) {
     return Fail(ErrorCode::kBusy, "inode {} has changed since the metaserver replied", inode);
   }
   FileStatePtr file = FindLocked(inode);
@@ -70,7 +70,7 @@ void FileTable::Restore(FileState& file) {
     all.AddUnknown(file.writer().CommittedChunks());
     return file.writer().InheritUnsynced(all);
   }
-  const FileWriter::IdleState& state = closed->second.state;
+  const ClosedFile& state = closed->second;
   // Own writes that UnsyncedFiles no longer lists have been synced since the close.
   if (!was_unsynced) file.writer().InheritUnsynced(state.unsynced.WithoutOwnWrites());
   if (!state.unreported_error.ok()) file.writer().RecordError(state.unreported_error);
@@ -214,8 +214,12 @@ void FileTable::MakeClosed(FileState& file, FileWriter::IdleState state) {
     if (file.session() == session_->Current()) {
       page_versions_.Put(file.session(), inode, file.pages()->version());
     }
-    closed_[inode] = {std::move(state), file.session(),
-                      closed_order_.insert(closed_order_.end(), inode)};
+    closed_[inode] = {.version = state.attributes.version(),
+                      .attributes = state.attributes.SerializeAsString(),
+                      .unsynced = std::move(state.unsynced),
+                      .unreported_error = std::move(state.unreported_error),
+                      .session = file.session(),
+                      .position = closed_order_.insert(closed_order_.end(), inode)};
     if (closed_.size() > limits_.closed_files) ForgetClosed(closed_order_.front());
   } else {
     leases_->Removed(inode);
@@ -248,7 +252,7 @@ void FileTable::OnRemoved(InodeId inode) {
 void FileTable::ForgetClosed(InodeId inode) {
   const auto closed = closed_.find(inode);
   if (closed == closed_.end()) return;
-  if (!closed->second.state.unreported_error.ok()) --closed_with_error_;
+  if (!closed->second.unreported_error.ok()) --closed_with_error_;
   closed_order_.erase(closed->second.position);
   closed_.erase(closed);
 }
@@ -256,8 +260,8 @@ void FileTable::ForgetClosed(InodeId inode) {
 void FileTable::PassErrorOn(InodeId inode, const Status& error) {
   if (const FileStatePtr file = FindLocked(inode)) return file->writer().RecordError(error);
   const auto closed = closed_.find(inode);
-  if (closed == closed_.end() || !closed->second.state.unreported_error.ok()) return;
-  closed->second.state.unreported_error = error;
+  if (closed == closed_.end() || !closed->second.unreported_error.ok()) return;
+  closed->second.unreported_error = error;
   ++closed_with_error_;
 }
 
@@ -269,9 +273,9 @@ Status FileTable::TakeUnreportedError(InodeId inode) {
   const auto closed = closed_.find(inode);
   Status untold = session_->losses().UntoldErrorOf(inode);
   session_->losses().OnToldToProgram(inode);
-  if (closed == closed_.end() || closed->second.state.unreported_error.ok()) return untold;
+  if (closed == closed_.end() || closed->second.unreported_error.ok()) return untold;
   --closed_with_error_;
-  return std::exchange(closed->second.state.unreported_error, OkStatus());
+  return std::exchange(closed->second.unreported_error, OkStatus());
 }
 
 // A loss is recorded before its file becomes clean, so the order of the checks misses none.
@@ -292,9 +296,9 @@ FileWriter::Reconciled FileTable::Reconcile(v1::EntryResponse& entry) const {
   const FileStatePtr file = FindLocked(inode);
   if (file != nullptr && file->session() == session) return file->writer().Reconcile(entry);
   const auto closed = closed_.find(inode);
-  if (closed != closed_.end() && closed->second.session == session) {
-    const v1::Attributes& known = closed->second.state.attributes;
-    if (known.version() > entry.attributes().version()) *entry.mutable_attributes() = known;
+  if (closed != closed_.end() && closed->second.session == session &&
+      closed->second.version > entry.attributes().version()) {
+    entry.mutable_attributes()->ParseFromString(closed->second.attributes);
   }
   return {AllocatedBytesOf(entry), true};
 }

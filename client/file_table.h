@@ -6,9 +6,11 @@
 #pragma once
 
 #include <list>
+#include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/node_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "client/cache_limits.h"
 #include "client/file_state.h"
@@ -61,7 +63,10 @@ class FileTable {
     std::list<InodeId>::iterator position;
   };
   struct ClosedFile {
-    FileWriter::IdleState state;
+    uint64_t version = 0;
+    std::string attributes;  // Serialized, they take a third of the memory.
+    UnsyncedChunks unsynced;
+    Status unreported_error;
     SessionId session;  // The attributes may have been lost with it.
     std::list<InodeId>::iterator position;
   };
@@ -86,7 +91,8 @@ class FileTable {
   PageVersions page_versions_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, FileStatePtr> active_ ABSL_GUARDED_BY(mu_);
   absl::flat_hash_map<InodeId, IdleFile> idle_ ABSL_GUARDED_BY(mu_);
-  absl::flat_hash_map<InodeId, ClosedFile> closed_ ABSL_GUARDED_BY(mu_);
+  // At its limit, a flat table would be half empty.
+  absl::node_hash_map<InodeId, ClosedFile> closed_ ABSL_GUARDED_BY(mu_);
   // The oldest entries come first.
   std::list<InodeId> idle_order_ ABSL_GUARDED_BY(mu_);
   std::list<InodeId> closed_order_ ABSL_GUARDED_BY(mu_);
