@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/synchronization/mutex.h"
 #include "common/file.h"
 #include "common/host_memory.h"
 #include "common/leveldb_recovery.h"
@@ -55,7 +57,32 @@ Result<bool> PrepareDirectory(FileSystem& files, const std::string& directory,
   return plan.exists;
 }
 
+struct OpenDatabases {
+  absl::Mutex mu;
+  std::vector<leveldb::DB*> all ABSL_GUARDED_BY(mu);
+};
+
+OpenDatabases& GetOpenDatabases() {
+  static auto* const databases = new OpenDatabases;
+  return *databases;
+}
+
 }  // namespace
+
+uint64_t DatabaseMemoryBytes() {
+  OpenDatabases& open = GetOpenDatabases();
+  const absl::MutexLock lock(&open.mu);
+  uint64_t total = 0;
+  for (leveldb::DB* db : open.all) {
+    std::string text;
+    uint64_t bytes = 0;
+    if (db->GetProperty("leveldb.approximate-memory-usage", &text) &&
+        absl::SimpleAtoi(text, &bytes)) {
+      total += bytes;
+    }
+  }
+  return total;
+}
 
 LevelDbShare ShareOfHost(size_t databases, uint64_t reserve_bytes) {
   const size_t count = std::max<size_t>(databases, 1);
@@ -99,6 +126,9 @@ Result<std::unique_ptr<DurableLevelDb>> DurableLevelDb::Open(
   }
   RETURN_IF_ERROR(opened);
   result->db_.reset(db);
+  OpenDatabases& open = GetOpenDatabases();
+  const absl::MutexLock lock(&open.mu);
+  open.all.push_back(db);
   return result;
 }
 
@@ -113,6 +143,11 @@ DurableLevelDb::DurableLevelDb(std::string directory, const DurableLevelDbOption
 
 DurableLevelDb::~DurableLevelDb() {
   if (db_ == nullptr) return;  // Open failed
+  {
+    OpenDatabases& open = GetOpenDatabases();
+    const absl::MutexLock lock(&open.mu);
+    std::erase(open.all, db_.get());
+  }
   if (remove_when_closed_) {
     db_.reset();
     Status status = RemoveAll(files_, directory_);

@@ -77,6 +77,9 @@ class DurableLevelDb {
   std::unique_ptr<leveldb::DB> db_;
 };
 
+// Returns what the block caches and write buffers of all databases of this process hold.
+uint64_t DatabaseMemoryBytes();
+
 Status FromLevelDb(const leveldb::Status& status, std::string_view what);
 
 }  // namespace cairn

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "common/durable_leveldb.h"
 #include "health/item.h"
 #include "metaserver/api/dashboard/assets.h"
 #include "metaserver/reports/health/room_census.h"
@@ -273,6 +274,9 @@ Probes Dashboard::MakeProbes() {
     scrape.AddCounter("cairn_write_ranges_total",
                       "Byte-range leases granted to mounts that write to a file concurrently.",
                       static_cast<double>(parts_.leases->ranges_granted()));
+    scrape.AddGauge("cairn_metadata_cache_bytes",
+                    "Memory in the block cache and write buffers of the metadata store.",
+                    static_cast<double>(DatabaseMemoryBytes()));
     Result<v1::Overview> overview = parts_.overviews->BuildOverview();
     if (!overview) return;
     // A follower that has a leader leaves the judgement of the group to it.
