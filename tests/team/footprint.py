@@ -1,12 +1,14 @@
-"""What the servers and mounts occupy, measured without asking them."""
+"""What the servers and mounts occupy, apart from the caches of the metadata store."""
 
 import collections
 import contextlib
 import os
 import pathlib
 import re
+import sys
 
 from chunk_files import chunk_files, orphaned_bytes
+from harness import run
 from store_rows import stored_keys
 from team_cluster import TeamCluster
 
@@ -19,17 +21,31 @@ SESSION_ROWS = [f"rows {kind}" for kind in "ScRwaH"]
 # Connections are opened on demand, and buffers, caches and the Raft log fill as they are used.
 ALLOWED_GROWTH = {"sockets": 48, "other descriptors": 16, "MiB of memory": 128,
                   **dict.fromkeys(SESSION_ROWS, 16)}
+FETCH_METRICS = """
+import http.client
+connection = http.client.HTTPConnection("127.0.0.1", 7402, timeout=30)
+connection.request("GET", "/metrics")
+print(connection.getresponse().read().decode())
+"""
 
 
 def measure_process(pid: int) -> collections.Counter[str]:
     usage: collections.Counter[str] = collections.Counter()
     for descriptor in pathlib.Path(f"/proc/{pid}/fd").iterdir():
         with contextlib.suppress(FileNotFoundError):
-            is_socket = os.readlink(descriptor).startswith("socket:")
-            usage["sockets" if is_socket else "other descriptors"] += 1
+            target = os.readlink(descriptor)
+            if not target.endswith(".ldb"):  # LevelDB keeps its tables open. A deleted one counts.
+                usage["sockets" if target.startswith("socket:") else "other descriptors"] += 1
     status = pathlib.Path(f"/proc/{pid}/status").read_text()
     usage["MiB of memory"] = sum(map(int, re.findall(r"(?:RssAnon|VmSwap):\s*(\d+)", status))) >> 10
     return usage
+
+
+def read_cache_mib(pid: int) -> int:
+    """The store's caches may fill their share of the host's memory, whatever is deleted."""
+    metrics = run("nsenter", "-t", pid, "-n", sys.executable, "-c", FETCH_METRICS).stdout
+    (size,) = re.findall(r"^cairn_metadata_cache_bytes (\S+)", metrics, re.MULTILINE)
+    return int(float(size)) >> 20
 
 
 class Footprint:
@@ -39,6 +55,8 @@ class Footprint:
         self.usage: dict[str, collections.Counter[str]] = {}
         for name, process in cluster.processes.items():
             role, usage = name.rstrip("0123456789"), measure_process(process.pid)
+            if role == "meta":
+                usage["MiB of memory"] -= read_cache_mib(process.pid)
             if disk := cluster.disks().get(name):
                 usage["chunk files"] = len(chunk_files(disk))
                 usage["MiB set aside"] = orphaned_bytes(disk) >> 20
