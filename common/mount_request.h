@@ -148,7 +148,7 @@ inline constexpr char kLogLevelAttribute[] = "system.cairn.log_level.";
 // Reading this attribute has the mount replace its program (decision 0072), and yields an
 // UpgradeAnswer. Only root and the user who mounted may ask. Later releases keep this layout.
 inline constexpr char kUpgradeAttribute[] = "system.cairn.upgrade";
-inline constexpr Duration kLongestUpgrade = std::chrono::seconds(50);
+inline constexpr Duration kLongestUpgrade = std::chrono::minutes(15);  // On a slow link.
 struct UpgradeAnswer {
   uint32_t code = 0;  // An ErrorCode. After an error the previous program is still serving.
   uint32_t pause_ms = 0;

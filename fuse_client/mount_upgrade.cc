@@ -106,7 +106,7 @@ Status MountUpgrade::Run(uint64_t request) {
   KernelNames& names = mount_.link->names();
   names.SetPaused(true);
   const absl::Cleanup resume = [&names] { names.SetPaused(false); };
-  const Deadline deadline = Deadline::After(kUpgradeAttemptsTime);
+  const Deadline deadline = mount_.files.AwaitBacklog(kUpgradeAttemptsTime);
   for (Duration pause = kFirstPause;; pause = std::min(2 * pause, kLongestPause)) {
     Status status = PrepareWhileServing(deadline);
     if (status.ok()) status = PauseAndReplace(request, Earlier(deadline, pause));
