@@ -62,9 +62,14 @@ Holders ListHolders(const ClusterShape& shape, const v1::PlacementGroup& group) 
 Holders PlanHolders(const ClusterShape& shape, const v1::Pool& pool) {
   Holders disks = ListDisksInService(shape, pool.disk_class());
   Holders holders;
+  const PartDomain domain =
+      pool.has_code() ? ChoosePartDomain(disks, GeometryOf(pool.code())) : PartDomain::kDisk;
   const auto crowding = [&](const PlacementTarget* disk) {
     const auto is_near = [&](const PlacementTarget* other) { return other->host == disk->host; };
-    return std::tuple(std::ranges::count_if(holders, is_near), std::ranges::count(holders, disk),
+    const auto in_domain = std::ranges::count_if(
+        holders, [&](const PlacementTarget* other) { return ShareDomain(domain, *other, *disk); });
+    return std::tuple(std::cmp_greater_equal(in_domain, pool.code().parity_parts()),
+                      std::ranges::count_if(holders, is_near), std::ranges::count(holders, disk),
                       std::ranges::count(holders, disk->rack, &PlacementTarget::rack));
   };
   const size_t count = pool.has_code() ? GeometryOf(pool.code()).parts() : pool.copies();
@@ -116,6 +121,11 @@ std::map<PoolId, std::optional<v1::FaultTolerance>> MeasureTolerances(const Clus
     }
   }
   return tolerances;
+}
+
+bool IsBelowPlan(const ClusterShape& shape, const v1::Pool& pool, const v1::FaultTolerance& left) {
+  const v1::FaultTolerance planned = PlanTolerance(shape, pool).value_or(left);
+  return left.hosts() < planned.hosts() || left.disks() < planned.disks();
 }
 
 }  // namespace cairn

@@ -18,4 +18,7 @@ uint32_t PlanRackTolerance(const ClusterShape& shape, const v1::Pool& pool);
 // for a pool with data that cannot be read.
 std::map<PoolId, std::optional<v1::FaultTolerance>> MeasureTolerances(const ClusterShape& shape);
 
+// Returns whether spreading the parts of a coded pool would let it survive more failures.
+bool IsBelowPlan(const ClusterShape& shape, const v1::Pool& pool, const v1::FaultTolerance& left);
+
 }  // namespace cairn

@@ -164,11 +164,11 @@ void DiagnoseCodedPools(const ClusterShape& shape, std::vector<v1::HealthItem>& 
                !fits.ok() && std::ranges::all_of(shape.targets, is_alive)) {
       items.push_back(MakeHealthItem(HealthCode::kLayoutStuck, fmt::format("pool {}", id),
                                      fmt::format("{}; {}", fits.message(), text)));
-    } else if (left->hosts() == 0 && std::ranges::none_of(items, is_degraded) &&
-               PlanTolerance(shape, pool).value_or(*left).hosts() > 0) {
+    } else if (std::ranges::none_of(items, is_degraded) && IsBelowPlan(shape, pool, *left)) {
       items.push_back(MakeHealthItem(
           HealthCode::kUnderReplicated, fmt::format("pool {}", id),
-          fmt::format("a host has too many parts of some chunks until they have moved; {}", text)));
+          fmt::format("parts of some chunks share a disk or host until they have moved; {}",
+                      text)));
     }
   }
 }

@@ -147,6 +147,11 @@ def bad_layouts_are_refused():
         refuses(c, 2, "needs a code", "layout", "set", c.mount, "--after", "1h")
 
 
+def disks_to_spare(c):
+    (pool,) = (each for each in answer(c, "layout", "status")["pools"] if "code" in each["pool"])
+    return pool.get("tolerance", {}).get("disks", 0)
+
+
 def any_two_lost_disks_are_read_around_and_three_are_named():
     with cluster(meta=1, chunkservers=6) as c:
         c.cairn("repair", "grace", "1h")
@@ -159,10 +164,15 @@ def any_two_lost_disks_are_read_around_and_three_are_named():
         for pair in itertools.combinations(range(1, 7), 2):
             for number in pair:
                 c.kill("chunk", number)
+            if pair == (1, 2):
+                wait_until(lambda: "LAST_COPY" in c.health_codes(), 30, "the disks to be missed")
             assert_digests(digests)
+            if pair == (1, 2):
+                wait_until(lambda: "LAST_COPY" not in c.health_codes(), 60, "a part to be rebuilt")
             for number in pair:
                 c.start("chunk", number)
             c.wait_healthy()
+            assert disks_to_spare(c) == 2
         c.kill("chunk", 1)
         wait_until(lambda: "UNDER_REPLICATED" in c.health_codes(), 30, "the disk to be missed")
         wait_until(lambda: "further loss of 0 hosts or 1 disk" in

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <map>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -103,6 +104,13 @@ class CodedSetsTest : public ::testing::Test {
     return tolerance ? fmt::format("{}/{}", tolerance->hosts(), tolerance->disks()) : "unreadable";
   }
 
+  bool IsCrowded() { return IsBelowPlan(shape_, pool(), *MeasureTolerances(shape_).at(kPool)); }
+
+  void Return(uint32_t number) {
+    disk(number).view.presence = ServerView::Presence::kAlive;
+    disk(number).silence = {};
+  }
+
   v1::Pool& pool() { return pools_[kPool]; }
   PlacementTarget& disk(uint32_t number) { return shape_.targets.at(ServerId(number)); }
 
@@ -170,6 +178,41 @@ TEST_F(CodedSetsTest, ASetWithNothingToSpareHasNoGrace) {
   Lose(2, std::chrono::seconds(10));
   EXPECT_GT(Settle(), 0);
   EXPECT_NE(Tolerance(), "unreadable");
+}
+
+TEST_F(CodedSetsTest, PartsAreCrowdedAfterAnOutageUntilTheyHaveMovedBack) {
+  AddDisks(6, 1);
+  CreateSets();
+  EXPECT_FALSE(IsCrowded());
+  for (const uint32_t number : {1U, 2U}) Lose(number);
+  Settle();
+  EXPECT_FALSE(IsCrowded()) << "four disks allow no more";
+  for (const uint32_t number : {1U, 2U}) Return(number);
+  EXPECT_TRUE(IsCrowded());
+  Settle();
+  EXPECT_EQ(Tolerance(), "2/2");
+}
+
+// Otherwise health would warn for ever.
+TEST_F(CodedSetsTest, MovesReachThePlannedToleranceOnUnequalMachines) {
+  for (uint32_t seed = 0; seed < 60; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    shape_.targets = {};
+    groups_ = {};
+    AddDisks(3, 1);
+    const bool is_one_host = seed % 3 == 0;
+    const auto place = [&](uint32_t number, uint32_t machine) {
+      AddDisk(number, is_one_host ? 0 : machine);
+      disk(number).chunkserver = ServerId(100 + machine);
+    };
+    for (uint32_t number = 1; number <= 3; ++number) place(number, number - 1);
+    CreateSets();
+    const uint32_t disks = 4 + (seed % 7);
+    for (uint32_t number = 4; number <= disks; ++number) place(number, random() % (3 + (seed % 5)));
+    Settle(/*is_spread=*/!is_one_host);
+    EXPECT_FALSE(IsCrowded()) << Tolerance();
+  }
 }
 
 TEST_F(CodedSetsTest, NothingIsRebuiltFromTooFewParts) {
