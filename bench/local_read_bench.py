@@ -31,9 +31,10 @@ def pid_of_mount(place):
     for directory in pathlib.Path("/proc").glob("[0-9]*"):
         try:
             words = (directory / "cmdline").read_bytes().split(b"\0")
+            name = (directory / "comm").read_text().strip()
         except OSError:
             continue
-        if b"cairn-fuse" in words[0] and str(place).encode() in words:
+        if name == "cairn-fuse" and str(place).encode() in words:
             return int(directory.name)
     raise AssertionError(f"nobody serves {place}")
 

@@ -29,6 +29,7 @@ cairn_library(cairn_client
           mapped_holes.cc metadata/user_threads.cc
           chunks/own_host.cc metadata/file_calls.cc metadata/allowances.cc metadata/quota_calls.cc
           metadata/call_requests.cc
+          mount_calls.cc crash_recorder.cc crash_recovery.cc unfinished_work.cc
           handover.cc locks/lock_handover.cc metadata/session_handover.cc write/file_writer_handover.cc
           metadata/transactions.cc unleased/peek_cache.cc unleased/peek_channel.cc
           unleased/peeked_tree.cc unleased/promises.cc unleased/unleased_names.cc unleased/unleased_opens.cc

@@ -373,7 +373,9 @@ void FileOperations::BeforeSessionLoss(SessionId session) {
 }
 
 void FileOperations::OnPageRefused(FileHandle& handle, const Status& cause) {
-  if (handle.session != mount_.session.Current()) {
+  if (handle.session == kBeforeCrash) {
+    mount_.session.halted_users().OnLoss(handle.opener().uid);
+  } else if (handle.session != mount_.session.Current()) {
     mount_.metadata.delegation().OnWritesLost(handle.session);
   }
   handle.writer().OnPageRefused(cause);

@@ -56,6 +56,21 @@ void FileReopener::Add(const Identity& opener, const OpenFilePtr& file) {
   descriptors_.insert_or_assign({file->inode, file.get()}, std::move(descriptor));
 }
 
+// A session that is lost during the recovery is not known to have had locks.
+void FileReopener::AddRecovered(const Identity& opener, const OpenFilePtr& file, bool is_refused) {
+  absl::MutexLock lock(&mu_);
+  is_refused |= std::ranges::count(lost_sessions_, file->session, &LostSession::id) > 0;
+  lost_before_recovery_ = std::ssize(lost_sessions_);
+  descriptors_[{file->inode, file.get()}] = {file->session, opener, file, is_refused};
+}
+
+std::pair<OpenFilePtr, bool> FileReopener::Inspect(const OpenFilePtr& file) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = descriptors_.find({file->inode, file.get()});
+  if (found == descriptors_.end()) return {file, false};
+  return {found->second.newest, found->second.refused};
+}
+
 OpenFilePtr FileReopener::Remove(const OpenFilePtr& file) {
   absl::MutexLock lock(&mu_);
   const auto removed = descriptors_.extract({file->inode, file.get()});
@@ -125,6 +140,7 @@ FileReopener::History FileReopener::HistoryOf(SessionId first_session, InodeId i
   absl::MutexLock lock(&mu_);
   History history;
   auto session = std::ranges::find(lost_sessions_, first_session, &LostSession::id);
+  if (first_session == kBeforeCrash) session = lost_sessions_.begin() + lost_before_recovery_;
   for (; session != lost_sessions_.end(); ++session) {
     history.sessions.push_back(session->id);
     history.was_evicted |= !session->was_silent;

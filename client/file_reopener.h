@@ -28,6 +28,11 @@ class FileReopener {
   void Stop();
 
   void Add(const Identity& opener, const OpenFilePtr& file);
+  // The file was open when the mount crashed. Unless it is refused, only the leader and the writes
+  // of other mounts can keep it from coming back.
+  void AddRecovered(const Identity& opener, const OpenFilePtr& file, bool is_refused);
+  // Returns the newest handle, and whether that stays with a lost session.
+  std::pair<OpenFilePtr, bool> Inspect(const OpenFilePtr& file) const;
   // Forgets the file, and returns the handle that the caller must release.
   OpenFilePtr Remove(const OpenFilePtr& file);
   // Returns the newest handle of the file. It neither waits nor asks a server.
@@ -113,6 +118,7 @@ class FileReopener {
   mutable absl::Mutex mu_;
   std::map<Key, Descriptor> descriptors_ ABSL_GUARDED_BY(mu_);
   std::vector<LostSession> lost_sessions_ ABSL_GUARDED_BY(mu_);  // The oldest comes first.
+  ptrdiff_t lost_before_recovery_ ABSL_GUARDED_BY(mu_) = 0;      // So many of them.
   absl::flat_hash_set<InodeId> reopening_ ABSL_GUARDED_BY(mu_);
   ThreadPool pool_{"client-reopen", 1};
 };

@@ -61,9 +61,12 @@ void FileState::DropPagesOf(const FileState& lost, BootTime heard) {
 
 void FileState::TakeOver(const FileState& lost, BootTime heard, int open_flags) {
   writer_.InheritUnsynced(lost.writer_.Unsynced());
-  if ((open_flags & O_ACCMODE) != O_RDWR) return;
+  if ((open_flags & O_ACCMODE) == O_RDWR) InheritPages(IsWrittenSince(lost, heard));
+}
+
+void FileState::InheritPages(bool is_written_since) {
   inherited_.OnOpenForMapping(kSessionLapse - 1);  // From now on it hears of foreign writes.
-  if (IsWrittenSince(lost, heard)) inherited_.OnForeignWrite(kSessionLapse);
+  if (is_written_since) inherited_.OnForeignWrite(kSessionLapse);
 }
 
 Status FileState::WithWriteLease(const std::function<Status()>& change, ByteRange locked) {

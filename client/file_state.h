@@ -50,6 +50,8 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   void DropPagesOf(const FileState& lost, BootTime heard);
   // A handle with these flags moves here. Its unsynced chunks and changed pages come with it.
   void TakeOver(const FileState& lost, BootTime heard, int open_flags);
+  // The kernel may have changed pages from before a time without a lease.
+  void InheritPages(bool is_written_since);
 
   // Runs a change that returns kWouldBlock without the write lease, and acquires the lease for it
   // as often as it must. The kernel may have the pages of `locked` locked meanwhile.
@@ -113,11 +115,10 @@ class FileHandle final : public OpenFile {
         errors_at_open_(saved.errors_at_open()),
         errors_seen_(saved.errors_seen()),
         errors_shown_(saved.errors_shown()) {}
-  // REQUIRES: no call is using the handle.
-  void SaveErrorCursors(v1::SavedDescriptor& saved) const {
+  void SaveErrorCursors(v1::SavedDescriptor& saved) {
     saved.set_errors_at_open(errors_at_open_);
-    saved.set_errors_seen(errors_seen_);
-    saved.set_errors_shown(errors_shown_);
+    saved.set_errors_seen(writer().ReadCursor(errors_seen_));
+    saved.set_errors_shown(writer().ReadCursor(errors_shown_));
   }
   // Every OpenFile that a mount hands out is a FileHandle.
   static FileHandle& Of(const OpenFilePtr& file) { return static_cast<FileHandle&>(*file); }

@@ -30,8 +30,11 @@ namespace cairn {
 
 namespace v1 {
 class ClientHandover;
+class CrashState;
+class InterruptedWork;
 class MountReport;
 }  // namespace v1
+class RecordStore;
 
 // Identifies the caller. Its groups are fetched only where they can matter.
 struct Identity {
@@ -271,8 +274,10 @@ class KernelCache {
 class MountedFileSystem {
  public:
   // Opens the session. A kUnavailable or kDeadlineExceeded error names the unresponsive server.
+  // `records`, if given, get what Recover() needs, and must outlive the mount.
   static Result<std::unique_ptr<MountedFileSystem>> Mount(MountOptions options,
-                                                          ActivitySource activity = nullptr);
+                                                          ActivitySource activity = nullptr,
+                                                          RecordStore* records = nullptr);
   // Flushes what is buffered, waiting at most the timeout, and closes the session.
   virtual ~MountedFileSystem() = default;
 
@@ -294,9 +299,19 @@ class MountedFileSystem {
   // Rebuilds that mount, and asks no server. ContinueInherited() must precede all other calls but
   // SetKernelCache(), and until then the predecessor may take the mount back.
   static Result<Inherited> Inherit(MountOptions options, ActivitySource activity,
-                                   const v1::ClientHandover& saved);
+                                   const v1::ClientHandover& saved, RecordStore* records = nullptr);
   virtual void ContinueInherited() {}
   virtual std::string ClusterId() const { return ""; }
+
+  // Crashes (decision 0073).
+
+  // Records a file that `request` has opened under this handle, which is not 0, until Release().
+  virtual void RecordOpen(uint64_t /*handle*/, const OpenFilePtr& /*file*/, uint64_t /*request*/) {}
+  // Rebuilds a mount from its records, and reports what was lost. It waits at most the timeout for
+  // a leader. RecordOpen() must follow for each file, and ContinueInherited() as after Inherit().
+  static Result<Inherited> Recover(MountOptions options, ActivitySource activity,
+                                   const v1::CrashState& state, const v1::InterruptedWork& work,
+                                   RecordStore* records);
 
   virtual Result<Entry> Lookup(const Identity& who, InodeId parent, std::string_view name) = 0;
   // Like Lookup, but costs further round trips. A lagging mount bypasses its cache.
@@ -512,6 +527,9 @@ class MountedFileSystem {
   // until this is called (rule L13). Returns whether they did.
   virtual bool ResumeChanges() { return false; }
   virtual bool IsHalted() { return false; }
+  // A crash halts only the users whom its losses concern, and each of those may resume.
+  virtual bool IsHaltedFor(uint32_t /*uid*/) { return IsHalted(); }
+  virtual bool ResumeChangesOf(uint32_t /*uid*/) { return false; }
   // Returns whether the mount knows, without asking, that the user owns the inode.
   virtual bool IsKnownOwner(uint32_t /*uid*/, InodeId /*inode*/) { return false; }
   // Makes a call of the service Files about the inode, as client/metadata/file_calls.h says.

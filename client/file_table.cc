@@ -87,6 +87,18 @@ FileStatePtr FileTable::Reopen(InodeId inode, SessionId session, int flags) {
   return file;
 }
 
+FileStatePtr FileTable::MakeDetached(const v1::SavedFile& saved) const {
+  const InodeId inode(saved.entry().attributes().inode());
+  const auto file = std::make_shared<FileState>(context_, inode, kBeforeCrash);
+  file->writer().Learn(saved.entry());
+  v1::SavedFile ended = saved;
+  ended.clear_is_intent_active();
+  ended.clear_owes_event();
+  ended.clear_marks_with_next_commit();
+  file->writer().Restore(ended);
+  return file;
+}
+
 FileStatePtr FileTable::Find(InodeId inode) const {
   absl::MutexLock lock(&mu_);
   return FindLocked(inode);

@@ -32,6 +32,8 @@ class FileTable {
   Result<FileStatePtr> Acquire(const v1::EntryResponse& entry, SessionId session);
   // Adds a handle to a file that is open already and has the tokens for `flags`, or returns null.
   FileStatePtr Reopen(InodeId inode, SessionId session, int flags);
+  // Returns a state of the session kBeforeCrash, which has no handle yet and is not in the table.
+  FileStatePtr MakeDetached(const v1::SavedFile& saved) const;
   // Returns null unless the file is active or idle.
   FileStatePtr Find(InodeId inode) const;
   std::vector<FileStatePtr> All() const;

@@ -29,7 +29,7 @@ Status Handover::SyncUnlinkedFiles(Deadline deadline) {
 }
 
 Status Handover::Settle(Deadline deadline) {
-  if (mount_.metadata.delegation().halted()) {
+  if (mount_.metadata.delegation().halted() || mount_.session.halted_users().any()) {
     return {ErrorCode::kIoError, "the mount has halted after a loss: run 'cairn resume' first"};
   }
   mount_.commits.SendNow();
@@ -48,6 +48,7 @@ Status Handover::Settle(Deadline deadline) {
 Result<OpenFilePtr> Handover::SaveDescriptor(const OpenFilePtr& file, v1::SavedDescriptor& saved) {
   saved.set_inode(file->inode.value);
   saved.set_flags(file->flags);
+  saved.set_handle(file->number);
   const OpenFilePtr leased = UnleasedOpens::LeasedIfAny(file);
   if (leased->session == kUnleased) {
     UnleasedOpens::Save(file, saved);
@@ -150,13 +151,14 @@ Result<std::vector<OpenFilePtr>> Handover::Restore(const v1::ClientHandover& sav
     ASSIGN_OR_RETURN(files.emplace_back(),
                      RestoreDescriptor(descriptor, by_inode[descriptor.inode()]));
     handles.push_back(files.back().get());
+    files.back()->number = descriptor.handle();
   }
   for (const FileStatePtr& state : mount_.files.Active()) {
     const v1::SavedFile& file = *by_inode.at(state->id().value);
     state->writer().Restore(file);
     if (!file.had_lease()) state->pages()->OnForeignResize();  // The kernel may not have been told.
   }
-  parts_.locks.Restore(handles, saved.locks());
+  parts_.locks.Restore(mount_.session.Current(), handles, saved.locks());
   parts_.transactions.Restore(saved.locks());
   return files;
 }

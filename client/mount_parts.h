@@ -1,4 +1,4 @@
-// The parts of a mount that the file system calls work with. file_system.cc owns them.
+// The parts of a mount that the file system calls work with. mount.h owns them.
 #pragma once
 
 #include "client/cache/metadata_cache.h"
@@ -38,6 +38,7 @@ struct MountParts {
   // this returns. That client must not outlive `who`.
   Result<MetadataClient> Admit(const Identity& who) const {
     RETURN_IF_ERROR(CheckWritable());
+    RETURN_IF_ERROR(session.halted_users().Check(who.uid));
     return metadata.Admit([this, &who]() -> Status {
       RETURN_IF_ERROR(metadata.delegation().CheckNotHalted());
       return who.check_change ? who.check_change() : OkStatus();

@@ -111,6 +111,12 @@ std::vector<UnsyncedFiles::File> UnsyncedFiles::Below(InodeId directory) const {
   return below;
 }
 
+FileWriterPtr UnsyncedFiles::Find(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const auto file = files_.find(inode);
+  return file == files_.end() ? nullptr : file->second.writer;
+}
+
 bool UnsyncedFiles::Contains(InodeId inode) const {
   absl::MutexLock lock(&mu_);
   return files_.contains(inode);

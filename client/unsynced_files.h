@@ -61,6 +61,7 @@ class UnsyncedFiles {
 
   std::vector<File> All(const FileFilter& filter = EveryFile) const;
   std::vector<File> Below(InodeId directory) const;
+  FileWriterPtr Find(InodeId inode) const;  // It may be null.
   bool Contains(InodeId inode) const;
   bool HasBeenClosedFor(InodeId inode, Duration time) const;
   size_t size() const;

@@ -19,6 +19,8 @@ class BackgroundStart {
   // child's word, prints a failure, and exits with 0 or the failure's code.
   Status Detach();
 
+  int descriptor() const { return pipe_; }  // -1 in the foreground
+
   // kCancelled: the parent was interrupted, and nobody wants the mount any more.
   Status CheckAwaited() const;
   // The parent may exit with success; standard streams now lead nowhere. Any thread, once.

@@ -11,6 +11,7 @@
 #include "cairn/v1/methods.pb.h"
 #include "cairn/v1/transaction.pb.h"
 #include "fuse_client/command_caller.h"
+#include "fuse_client/crashed_mount.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
 
@@ -140,11 +141,16 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
                      const MountCall& call) {
   MountContext& context = ContextOf(request);
   const std::shared_ptr<DescriptorCalls> calls = CallsOf(request, file);
-  if (call.method == 0) return ReplyWithPart(request, calls->reply().TakePart());
-  const auto done = [request, calls, number = calls->reply().BeginCall(),
+  const auto reply = [request, &context, handle = file->fh](const MountCall& part) {
+    RecordDirectory(context, handle);
+    ReplyWithPart(request, part);
+  };
+  if (calls->is_broken) return reply(DescribeInterruptedCall());
+  if (call.method == 0) return reply(calls->reply().TakePart());
+  const auto done = [reply, calls, number = calls->reply().BeginCall(),
                      gate = context.late_replies](Result<std::string> response) {
     const MountCall first = calls->reply().Finish(number, std::move(response));
-    gate->IfOpen([&] { ReplyWithPart(request, first); });
+    gate->IfOpen([&] { reply(first); });
   };
   const Result<std::optional<std::string>> bytes = calls->AddPart(call);
   if (!bytes) return done(Fail(bytes.error()));

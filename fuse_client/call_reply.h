@@ -50,6 +50,10 @@ class CallReply {
     return TakePartLocked();
   }
 
+  bool HasUnread() {
+    absl::MutexLock lock(&mu_);
+    return taken_ < bytes_.size();
+  }
   // The parts that have yet to be fetched, for a handover.
   std::string Unread() {
     absl::MutexLock lock(&mu_);

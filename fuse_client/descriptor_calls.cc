@@ -32,15 +32,26 @@ DescriptorCalls::DescriptorCalls(const v1::SavedCalls& saved)
               {covered.hidden().begin(), covered.hidden().end()}};
 }
 
-void DescriptorCalls::Save(v1::SavedCalls& saved) {
+void DescriptorCalls::SaveIdentity(v1::SavedCalls& saved) const {
   saved.set_may_change(may_change);
   saved.set_owner(owner_);
+  const absl::MutexLock lock(&mu_);
+  saved.set_directory(directory_.value);
+}
+
+bool DescriptorCalls::IsWithinCall() {
+  if (is_broken || reply_.HasUnread()) return true;
+  const absl::MutexLock lock(&mu_);
+  return !request_.empty();
+}
+
+void DescriptorCalls::Save(v1::SavedCalls& saved) {
+  SaveIdentity(saved);
   saved.set_unread_reply(reply_.Unread());
   const absl::MutexLock lock(&mu_);
   saved.set_partial_request(request_);
   saved.set_method(method_);
   saved.set_bytes_left(left_);
-  saved.set_directory(directory_.value);
   if (!covered_) return;
   v1::SavedCalls::Covered& covered = *saved.mutable_covered();
   covered.mutable_barriers()->Add(covered_->barriers.begin(), covered_->barriers.end());

@@ -30,6 +30,9 @@ class DescriptorCalls {
   // These two are for a handover.
   explicit DescriptorCalls(const v1::SavedCalls& saved);
   void Save(v1::SavedCalls& saved);
+  // These two are for a crash, which the parts of a request or a reply do not survive.
+  void SaveIdentity(v1::SavedCalls& saved) const;
+  bool IsWithinCall();
 
   CallReply& reply() { return reply_; }
   // Returns the whole request with its last part, and nullopt with any other.
@@ -39,6 +42,7 @@ class DescriptorCalls {
   uint64_t owner() const { return owner_; }
   std::atomic<bool> may_change{false};
   std::atomic<bool> is_closed{false};
+  std::atomic<bool> is_broken{false};  // A crash has dropped such parts.
 
   // They are found for the first call that has paths, and kept.
   std::optional<CoveredInodes> covered() const;

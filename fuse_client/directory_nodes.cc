@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cairn/v1/crash_state.pb.h"
 #include "common/await.h"
 #include "common/shown_inode.h"
 
@@ -79,13 +80,16 @@ void DirectoryNodes::Forget(NodeId node, uint64_t references) {
   if (of_inode.empty()) by_inode_.erase(found->second.inode);
   if (IsAlias(node)) --alias_count_;
   nodes_.erase(found);
+  RecordIfAlias(node);
 }
 
 void DirectoryNodes::SetAttributes(NodeId node, const struct stat& attributes) {
   if (!S_ISDIR(attributes.st_mode)) return;
   const absl::MutexLock lock(&mu_);
   const auto found = nodes_.find(node);
-  if (found != nodes_.end()) found->second.attributes = attributes;
+  if (found == nodes_.end()) return;
+  found->second.attributes = attributes;
+  RecordIfAlias(node);
 }
 
 std::optional<struct stat> DirectoryNodes::LastAttributes(NodeId node) const {
@@ -95,23 +99,32 @@ std::optional<struct stat> DirectoryNodes::LastAttributes(NodeId node) const {
   return found->second.attributes;
 }
 
+v1::SavedDirectoryNodes::Node DirectoryNodes::Describe(NodeId id) const {
+  const Node& node = nodes_.at(id);
+  const auto named = by_place_.find(node.place);
+  v1::SavedDirectoryNodes::Node saved;
+  saved.set_id(id);
+  saved.set_inode(node.inode.value);
+  saved.set_references(node.references);
+  saved.set_attributes(&node.attributes, sizeof(node.attributes));
+  saved.set_parent(node.place.first);
+  saved.set_name(node.place.second);
+  saved.set_owns_name(named != by_place_.end() && named->second == id);
+  saved.mutable_old_parents()->Add(node.old_parents.begin(), node.old_parents.end());
+  return saved;
+}
+
+void DirectoryNodes::RecordIfAlias(NodeId id) {
+  constexpr int kField = v1::CrashState::kAliasesFieldNumber;
+  if (records_ == nullptr || !IsAlias(id)) return;
+  nodes_.contains(id) ? records_->Put(kField, id, Describe(id)) : records_->Erase(kField, id);
+}
+
 void DirectoryNodes::Save(v1::SavedDirectoryNodes& saved) const {
   const absl::MutexLock lock(&mu_);
   saved.set_last_alias(last_alias_);
   for (const auto& [inode, ids] : by_inode_) {
-    for (const NodeId id : ids) {
-      const Node& node = nodes_.at(id);
-      const auto named = by_place_.find(node.place);
-      v1::SavedDirectoryNodes::Node& each = *saved.add_nodes();
-      each.set_id(id);
-      each.set_inode(inode.value);
-      each.set_references(node.references);
-      each.set_attributes(&node.attributes, sizeof(node.attributes));
-      each.set_parent(node.place.first);
-      each.set_name(node.place.second);
-      each.set_owns_name(named != by_place_.end() && named->second == id);
-      each.mutable_old_parents()->Add(node.old_parents.begin(), node.old_parents.end());
-    }
+    for (const NodeId id : ids) *saved.add_nodes() = Describe(id);
   }
 }
 
@@ -128,7 +141,10 @@ void DirectoryNodes::Restore(const v1::SavedDirectoryNodes& saved) {
     node.old_parents.assign(each.old_parents().begin(), each.old_parents().end());
     if (each.owns_name()) by_place_[node.place] = each.id();
     by_inode_[node.inode].push_back(each.id());
-    if (IsAlias(each.id())) ++alias_count_;
+    if (!IsAlias(each.id())) continue;
+    ++alias_count_;
+    last_alias_ = std::max(last_alias_, each.id() & ~kAliasBit);
+    RecordIfAlias(each.id());
   }
 }
 
@@ -150,6 +166,7 @@ void DirectoryNodes::SetPlace(NodeId id, const Place& place) {
     node.place = place;
   }
   by_place_[place] = id;
+  RecordIfAlias(id);
 }
 
 void DirectoryNodes::Vacate(const Place& place) {

@@ -16,6 +16,7 @@
 #include "cairn/v1/handover.pb.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "rpc/record_store.h"
 
 namespace cairn::fuse {
 
@@ -49,7 +50,9 @@ class DirectoryNodes {
     Nodes old_parents{};
   };
 
-  explicit DirectoryNodes(const Clock& clock) : clock_(clock) {}
+  // The aliases are recorded for a crash, unless `records` is null.
+  explicit DirectoryNodes(const Clock& clock, RecordStore* records = nullptr)
+      : clock_(clock), records_(records) {}
 
   InodeId InodeOf(NodeId node) const;
   Nodes AliasesOf(InodeId inode) const;
@@ -131,9 +134,12 @@ class DirectoryNodes {
   void RemovePlace(NodeId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Returns whether the offer has succeeded, and if so records the node's place as certain.
   bool Conclude(const Offer& offer) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  v1::SavedDirectoryNodes::Node Describe(NodeId id) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+  void RecordIfAlias(NodeId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ExpireOffers() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Clock& clock_;
+  RecordStore* const records_;
   // These let requests skip the lock while no directory has been moved.
   std::atomic<size_t> alias_count_{0};
   std::atomic<bool> has_callers_{false};

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/shown_inode.h"
+#include "fuse_client/crashed_mount.h"
 #include "fuse_client/directory_stream.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
@@ -27,9 +28,13 @@ void OpenDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   constexpr uint32_t kRead = 4;  // R_OK
   Status allowed = CheckCallerAccess(request, inode, kRead);
   if (!allowed.ok()) return ReplyStatus(request, allowed);
-  HandleTable<DirectoryStream>& handles = ContextOf(request).open_directories;
+  MountContext& mount = ContextOf(request);
+  HandleTable<DirectoryStream>& handles = mount.open_directories;
   file->fh = handles.Add(std::make_shared<DirectoryStream>(InodeOf(inode), file->flags));
-  if (fuse_reply_open(request, file) != 0) handles.Release(file->fh);  // nobody will release it
+  RecordDirectory(mount, file->fh, KernelLink::CallingRequest());
+  if (fuse_reply_open(request, file) == 0) return;
+  EraseDirectoryRecord(mount, file->fh);
+  handles.Release(file->fh);  // nobody will release it
 }
 
 void ReleaseDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
@@ -37,6 +42,7 @@ void ReleaseDirectory(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file
   calls.is_closed = true;
   ScopesOf(request).OnReleased(file->fh);
   if (calls.may_change) FileSystemOf(request).EndTransactions(calls.owner());
+  EraseDirectoryRecord(ContextOf(request), file->fh);
   KernelLinkOf(request).calls().KeepForAbandoned(
       InodeOf(inode), ContextOf(request).open_directories.Release(file->fh));
   fuse_reply_err(request, 0);
@@ -109,6 +115,7 @@ void FillReply(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset,
         return true;
       });
   if (!status.ok() && used == 0) return ReplyStatus(request, status);
+  if (stream->HasUnrecordedPlaces()) RecordDirectory(ContextOf(request), file->fh);
   fuse_reply_buf(request, buffer.data(), used);
 }
 

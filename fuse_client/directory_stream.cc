@@ -27,10 +27,35 @@ DirectoryStream::DirectoryStream(const v1::SavedDirectoryHandle& saved)
 }
 
 void DirectoryStream::Save(v1::SavedDirectoryHandle& saved) {
-  saved.set_inode(inode_.value);
-  saved.set_flags(open_flags_);
   calls_.Save(*saved.mutable_calls());
   absl::MutexLock lock(&mu_);
+  SavePlaces(saved);
+}
+
+void DirectoryStream::Record(v1::RecordedDirectory& record, RecordStore& records) {
+  absl::MutexLock lock(&mu_);
+  if (is_erased_) return;
+  calls_.SaveIdentity(*record.mutable_directory()->mutable_calls());
+  record.set_is_within_call(calls_.IsWithinCall());
+  SavePlaces(*record.mutable_directory());
+  recorded_places_ = places_.own().size();
+  records.Put(v1::CrashState::kDirectoriesFieldNumber, record.directory().handle(), record);
+}
+
+void DirectoryStream::EraseRecord(uint64_t handle, RecordStore& records) {
+  absl::MutexLock lock(&mu_);
+  is_erased_ = true;
+  records.Erase(v1::CrashState::kDirectoriesFieldNumber, handle);
+}
+
+bool DirectoryStream::HasUnrecordedPlaces() {
+  absl::MutexLock lock(&mu_);
+  return places_.own().size() != recorded_places_;
+}
+
+void DirectoryStream::SavePlaces(v1::SavedDirectoryHandle& saved) const {
+  saved.set_inode(inode_.value);
+  saved.set_flags(open_flags_);
   for (const DirectoryPlace* place : places_.own()) {
     v1::SavedDirectoryHandle::Place& each = *saved.add_places();
     each.set_cookie(place->cookie);

@@ -11,9 +11,11 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/crash_state.pb.h"
 #include "client/file_system.h"
 #include "fuse_client/descriptor_calls.h"
 #include "fuse_client/directory_places.h"
+#include "rpc/record_store.h"
 
 namespace cairn::fuse {
 
@@ -27,6 +29,11 @@ class DirectoryStream {
   // These two are for a handover. The entries are fetched again.
   explicit DirectoryStream(const v1::SavedDirectoryHandle& saved);
   void Save(v1::SavedDirectoryHandle& saved);
+
+  // These are for a crash. Nothing is recorded once the record was erased.
+  void Record(v1::RecordedDirectory& record, RecordStore& records);
+  void EraseRecord(uint64_t handle, RecordStore& records);
+  bool HasUnrecordedPlaces();
 
   int open_flags() const { return open_flags_; }
   DescriptorCalls& calls() { return calls_; }
@@ -80,11 +87,15 @@ class DirectoryStream {
   Cursor Hold(Batch batch, std::vector<DirectoryItem> items);
   std::optional<WallTime> ChangeTime(MountedFileSystem& files) const;
 
+  void SavePlaces(v1::SavedDirectoryHandle& saved) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
+
   const InodeId inode_;
   const int open_flags_;
   DescriptorCalls calls_;
   absl::Mutex mu_;  // never held during a call
   DirectoryPlaces places_ ABSL_GUARDED_BY(mu_);
+  size_t recorded_places_ ABSL_GUARDED_BY(mu_) = 0;
+  bool is_erased_ ABSL_GUARDED_BY(mu_) = false;
   std::deque<BatchPtr> held_ ABSL_GUARDED_BY(mu_);  // oldest first
   Cursor reader_ ABSL_GUARDED_BY(mu_);  // behind what was offered last; its batch may be null
 };

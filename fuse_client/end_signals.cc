@@ -22,7 +22,8 @@ namespace {
 
 // A handler reaches nothing but what is here. Written before it is installed.
 std::atomic<fuse_session*> serving{nullptr};  // null: unmounted
-std::atomic<bool> told{false};                // a signal has come
+// A signal has come directly, and through the keeper. One sent to both processes comes both ways.
+std::array<std::atomic<bool>, 2> told{};
 std::atomic<int> end_event{-1};
 std::array<char, PATH_MAX> mounted_at{};
 std::array<char, 64> abort_file{};
@@ -61,10 +62,11 @@ void AskToEnd(fuse_session* session) {
   errno = saved;
 }
 
-void OnEndSignal(int signal) {
+void OnEndSignal(int signal, siginfo_t* origin, void*) {
   fuse_session* session = serving;
   // systemd sends one right behind SIGTERM when a login session ends: that is no second word.
-  if (signal == SIGHUP || !told.exchange(true)) return AskToEnd(session);
+  if (signal == SIGHUP || !told[origin->si_code == SI_QUEUE ? 1 : 0].exchange(true))
+    return AskToEnd(session);
   if (session != nullptr) UnmountBehindUs();
   std::signal(signal, SIG_DFL);
   raise(signal);
@@ -72,8 +74,8 @@ void OnEndSignal(int signal) {
 
 void InstallHandler(int flags) {
   struct sigaction action {};
-  action.sa_handler = OnEndSignal;
-  action.sa_flags = static_cast<int>(SA_NODEFER) | flags;
+  action.sa_sigaction = OnEndSignal;
+  action.sa_flags = static_cast<int>(SA_NODEFER | SA_SIGINFO) | flags;
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) sigaction(signal, &action, nullptr);
 }
 
@@ -83,7 +85,7 @@ void EndOnSignal(fuse_session* session, const std::string& mount_point, int even
   end_event = event_descriptor;
   mounted_at.fill(0);
   mount_point.copy(mounted_at.data(), mounted_at.size() - 1);
-  told = false;
+  for (std::atomic<bool>& each : told) each = false;
   may_abort = false;
   serving = session;
   InstallHandler(0);  // the loop wakes up only if its wait is not restarted

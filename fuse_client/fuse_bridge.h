@@ -34,6 +34,7 @@ struct MountContext {
   MountEnd* end = nullptr;  // may be null
   bool allows_commands = true;
   Diagnostics* diagnostics = nullptr;  // If it is set, so is the meter.
+  RecordStore* records = nullptr;      // may be null
   MountUpgrade* upgrade = nullptr;     // may be null
   HandleTable<Handle> open_files{1};
   HandleTable<DirectoryStream> open_directories{2};
@@ -42,7 +43,7 @@ struct MountContext {
   ChangeKeys directory_keys{};
   SystemClock clock{};
   DeletionTracker deletions{clock, ReadProcessInfo};
-  WriteScopes scopes{files, clock, ReadProcessIdsAndCgroup};
+  WriteScopes scopes{files, clock, ReadProcessIdsAndCgroup, records};
 };
 
 inline MountContext& ContextOf(fuse_req_t request) {

@@ -29,6 +29,11 @@ bool IsFromRootOrOwner() {
   return KernelLink::CallingUser() == 0 || KernelLink::CallingUser() == geteuid();
 }
 
+bool IsHaltedForCaller(fuse_req_t request) {
+  MountedFileSystem& files = FileSystemOf(request);
+  return IsFromRootOrOwner() ? files.IsHalted() : files.IsHaltedFor(fuse_req_ctx(request)->uid);
+}
+
 // A loss is told once, so it is left for the next caller if this one will not get the answer.
 SyncResult SyncMount(fuse_req_t request, InodeId inode, std::string_view attribute) {
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
@@ -55,7 +60,7 @@ Status SyncMountOrLoss(fuse_req_t request, InodeId inode) {
   const SyncResult result = SyncMount(request, inode, kSyncAttribute);
   RETURN_IF_ERROR(result.status);
   RETURN_IF_ERROR(result.lost.error);
-  if (!FileSystemOf(request).IsHalted()) return OkStatus();
+  if (!IsHaltedForCaller(request)) return OkStatus();
   return {ErrorCode::kIoError, "the mount has halted"};
 }
 
@@ -64,7 +69,7 @@ SyncAnswer MakeAnswer(fuse_req_t request, const SyncResult& result, bool with_pa
   SyncAnswer answer;
   answer.unfinished = status.ok() ? 0 : 1;
   answer.lost_files = lost.count;
-  answer.halted = FileSystemOf(request).IsHalted() ? 1 : 0;
+  answer.halted = IsHaltedForCaller(request) ? 1 : 0;
   (status.ok() ? lost.error : status).message().copy(answer.cause.data(), answer.cause.size() - 1);
   if (!with_paths) return answer;
   std::string lines;
@@ -151,6 +156,11 @@ void Ioctl(fuse_req_t request, fuse_ino_t inode, unsigned command, void*, fuse_f
     return;
   }
   const auto& context = *static_cast<const MountContext*>(fuse_req_userdata(request));
+  if (command == kResumeRequest && !IsFromRootOrOwner() &&
+      context.files.ResumeChangesOf(fuse_req_ctx(request)->uid)) {
+    fuse_reply_ioctl(request, 1, nullptr, 0);
+    return;
+  }
   if ((command == kDurableNamesRequest || command == kResumeRequest) && !IsFromRootOrOwner()) {
     fuse_reply_err(request, EPERM);
     return;

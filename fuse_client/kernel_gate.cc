@@ -58,7 +58,7 @@ KernelGate::KernelGate() : state_(std::make_shared<State>()) {}
 
 // A reader announces itself before it looks at the gate, and the gate closes before anybody looks
 // at the readers. So one of the two sees the other.
-ssize_t KernelGate::Read(int descriptor, void* buffer, size_t size) {
+ssize_t KernelGate::Read(absl::FunctionRef<ssize_t()> read) {
   thread_local std::optional<Registration> registration;
   if (!registration || registration->state() != state_.get()) registration.emplace(state_);
   std::atomic<Reader::Phase>& phase = registration->reader().phase;
@@ -70,7 +70,7 @@ ssize_t KernelGate::Read(int descriptor, void* buffer, size_t size) {
       while (is_closed_) state_->changed.Wait(&state_->mu);
       continue;
     }
-    const ssize_t count = ::read(descriptor, buffer, size);
+    const ssize_t count = read();
     const int error = errno;
     phase = Reader::Phase::kServing;
     if (is_closed_) {  // A signal that is being sent must arrive here, and not in the callback.

@@ -12,6 +12,8 @@
 #include <cstddef>
 #include <memory>
 
+#include "absl/functional/function_ref.h"
+
 namespace cairn::fuse {
 
 // Thread-safe. While the gate is open, no method takes a lock, except a thread's first Read().
@@ -19,8 +21,9 @@ class KernelGate {
  public:
   KernelGate();
 
-  // Works like read(2). The thread counts as serving its request until it calls this again or ends.
-  ssize_t Read(int descriptor, void* buffer, size_t size);
+  // Calls `read`, which works like read(2). The thread counts as serving its request until it calls
+  // this again or ends.
+  ssize_t Read(absl::FunctionRef<ssize_t()> read);
 
   // Exists while a reply or a notification is written. Creating it waits while the gate is sealed.
   class Writing {

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_messages.h"
 
@@ -41,19 +42,6 @@ template <typename Body>
 Body* BodyOf(std::span<std::byte> message) {
   if (message.size() < sizeof(fuse_in_header) + sizeof(Body)) return nullptr;
   return reinterpret_cast<Body*>(message.data() + sizeof(fuse_in_header));
-}
-
-bool IsAnswered(const fuse_in_header& header) {
-  return header.opcode != FUSE_FORGET && header.opcode != FUSE_BATCH_FORGET &&
-         header.opcode != FUSE_INTERRUPT && header.opcode != FUSE_NOTIFY_REPLY &&
-         header.opcode != FUSE_INIT;
-}
-
-// The kernel locks the request's directory exclusively for these.
-bool ChangesNames(uint32_t opcode) {
-  return opcode == FUSE_CREATE || opcode == FUSE_MKNOD || opcode == FUSE_MKDIR ||
-         opcode == FUSE_SYMLINK || opcode == FUSE_LINK || opcode == FUSE_UNLINK ||
-         opcode == FUSE_RMDIR || opcode == FUSE_RENAME || opcode == FUSE_RENAME2;
 }
 
 // Returns nullopt for a request that is no part of a system call with a path.
@@ -226,10 +214,12 @@ void KernelLink::KeepRequest() {
                       request_message.size());
   message.replace(0, sizeof(request_header), reinterpret_cast<const char*>(&request_header),
                   sizeof(request_header));
+  slots_.KeepWhole(request_header.unique, message);
   calls_.Keep(request_header.unique, std::move(message));
 }
 
-void KernelLink::Replay(std::deque<std::string> requests) {
+void KernelLink::Replay(std::deque<InheritedRequest> requests) {
+  for (const InheritedRequest& request : requests) slots_.Add(request);
   const absl::MutexLock lock(&replays_mu_);
   replays_ = std::move(requests);
   has_replays_ = is_inherited_ = true;
@@ -240,12 +230,12 @@ ssize_t KernelLink::ReadNext(int descriptor, void* buffer, size_t size) {
     const absl::MutexLock lock(&replays_mu_);
     has_replays_ = !replays_.empty();
     if (has_replays_) {
-      const size_t count = replays_.front().copy(static_cast<char*>(buffer), size);
+      const size_t count = replays_.front().message.copy(static_cast<char*>(buffer), size);
       replays_.pop_front();
       return static_cast<ssize_t>(count);
     }
   }
-  return gate_.Read(descriptor, buffer, size);
+  return gate_.Read([&] { return slots_.Read(descriptor, buffer, size); });
 }
 
 ssize_t KernelLink::Read(int descriptor, void* buffer, size_t size, void* user_data) {
@@ -299,7 +289,13 @@ ssize_t KernelLink::Write(int descriptor, iovec* pieces, int count, void* user_d
   }
   const int error = -static_cast<const fuse_out_header*>(pieces[0].iov_base)->error;
   if (request.has_value()) link.NoteReply(request->opcode, error);
-  if (call == 0 || changed_directories.empty()) return ::writev(descriptor, pieces, count);
+  if (call == 0) return ::writev(descriptor, pieces, count);
+  const absl::Cleanup free_slot = [&link, call] {
+    const int saved_errno = errno;
+    link.slots_.OnAnswered(call);
+    errno = saved_errno;
+  };
+  if (changed_directories.empty()) return ::writev(descriptor, pieces, count);
   const std::vector<InodeId> changed = std::exchange(changed_directories, {});
   if (error != 0) link.ForgetAttributes(changed);
   const ssize_t written = ::writev(descriptor, pieces, count);

@@ -9,8 +9,8 @@
 #include <cstddef>
 #include <deque>
 #include <span>
-#include <vector>
 #include <string>
+#include <vector>
 
 #include "common/ids.h"
 #include "fuse_client/call_watch.h"
@@ -24,6 +24,7 @@
 #include "fuse_client/page_writes.h"
 #include "fuse_client/path_retries.h"
 #include "fuse_client/request_meter.h"
+#include "fuse_client/request_slots.h"
 #include "fuse_client/squash.h"
 
 struct fuse_session;
@@ -39,9 +40,10 @@ inline constexpr uint64_t kBirthTimeWanted = UINT64_MAX;
 class KernelLink {
  public:
   // `root` is what the kernel's inode 1 stands for: the directory that is mounted.
-  // `meter` may be null.
-  KernelLink(InodeId root, const Squash& squash, RequestMeter* meter = nullptr)
-      : root_(root), squash_(squash), meter_(meter) {
+  // `meter` and `records` may be null.
+  KernelLink(InodeId root, const Squash& squash, RequestMeter* meter = nullptr,
+             RecordStore* records = nullptr)
+      : root_(root), squash_(squash), meter_(meter), slots_(records), nodes_(ticks_, records) {
     if (meter_ != nullptr) meter_->SetCalls(&calls_);
   }
   ~KernelLink() {
@@ -116,7 +118,7 @@ class KernelLink {
   const std::string& init_request() const { return init_request_; }
   // These requests of a predecessor are read before any from the kernel. The first is INIT, whose
   // reply is dropped. REQUIRES: the session is not served yet.
-  void Replay(std::deque<std::string> requests);
+  void Replay(std::deque<InheritedRequest> requests);
 
   // Changes a message of the kernel in place. One that is shorter than it should be is left alone.
   void AdaptRequest(std::span<std::byte> message);
@@ -140,6 +142,7 @@ class KernelLink {
   const InodeId root_;
   const Squash squash_;
   RequestMeter* const meter_;
+  RequestSlots slots_;
   std::string device_;
   CallWatch calls_;
   std::atomic<int> descriptor_{-1};
@@ -151,7 +154,7 @@ class KernelLink {
   bool is_inherited_ = false;
   std::atomic<bool> has_replays_{false};
   absl::Mutex replays_mu_;
-  std::deque<std::string> replays_ ABSL_GUARDED_BY(replays_mu_);
+  std::deque<InheritedRequest> replays_ ABSL_GUARDED_BY(replays_mu_);
   std::atomic<bool> copies_pages_{true};  // page_writes.h says what that means.
   PageWrites page_writes_{{[this] { return HasQueuedRequests(); }, IsOwnThreadAsleep}};
   KnownInodes known_;
@@ -159,7 +162,7 @@ class KernelLink {
   LockFence lock_fence_{processes_};
   const TickClock ticks_;
   KernelNames names_{ticks_, TickClock::Tick(), ObserveThread};
-  DirectoryNodes nodes_{ticks_};
+  DirectoryNodes nodes_;
   PathRetries retries_{[this](uint32_t thread) { return calls_.IsWaiting(thread); }};
   std::atomic<bool> stopped_{false};
   IsolatedNotifier page_notifier_;

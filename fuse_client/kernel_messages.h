@@ -5,6 +5,7 @@
 #include <linux/fuse.h>
 
 #include <cstdint>
+#include <string_view>
 
 namespace cairn::fuse {
 
@@ -70,5 +71,24 @@ struct StatxOut {
   StatxAttributes attributes;
 };
 static_assert(sizeof(StatxOut) == 288);
+
+inline fuse_in_header HeaderOf(std::string_view message) {
+  fuse_in_header header{};
+  message.copy(reinterpret_cast<char*>(&header), sizeof(header));
+  return header;
+}
+
+inline bool IsAnswered(const fuse_in_header& header) {
+  return header.opcode != FUSE_FORGET && header.opcode != FUSE_BATCH_FORGET &&
+         header.opcode != FUSE_INTERRUPT && header.opcode != FUSE_NOTIFY_REPLY &&
+         header.opcode != FUSE_INIT;
+}
+
+// The kernel locks the request's directory exclusively for these.
+inline bool ChangesNames(uint32_t opcode) {
+  return opcode == FUSE_CREATE || opcode == FUSE_MKNOD || opcode == FUSE_MKDIR ||
+         opcode == FUSE_SYMLINK || opcode == FUSE_LINK || opcode == FUSE_UNLINK ||
+         opcode == FUSE_RMDIR || opcode == FUSE_RENAME || opcode == FUSE_RENAME2;
+}
 
 }  // namespace cairn::fuse

@@ -17,6 +17,7 @@
 #include "common/utab.h"
 #include "fuse_client/background.h"
 #include "fuse_client/export_options.h"
+#include "fuse_client/keeper.h"
 #include "fuse_client/mount_defaults.h"
 #include "fuse_client/mount_options.h"
 #include "fuse_client/mount_point.h"
@@ -52,6 +53,7 @@ struct CommandLine {
   bool from_mount = false;
   bool checks_takeover = false;
   v1::MountLaunch launch;
+  char** words = nullptr;
 
   bool IsForOthers() const { return !mount_namespace.empty(); }
   // What df shows. For mount(8) it stays as it was given: `mount -a` compares it with fstab.
@@ -134,13 +136,15 @@ Status Settle(const CommandLine& line, const MountArguments& arguments,
 }
 
 Status Serve(MountedFileSystem& files, const MountArguments& arguments, const CommandLine& line,
-             fuse::BackgroundStart& background, fuse::RequestMeter& meter, fuse::MountEnd& end) {
+             fuse::BackgroundStart& background, fuse::RequestMeter& meter, fuse::MountEnd& end,
+             RecordStore* records) {
   const auto& directory = arguments.mount.place.directory;
   ASSIGN_OR_RETURN(const InodeId root,
                    fuse::FindSubdirectory(files, fuse::OwnIdentity(), directory));
   const std::string& mount_point = arguments.mount.place.mount_point;
   LOG_INFO("mounting mount_point={} pid={}", mount_point, getpid());
   RETURN_IF_ERROR(background.CheckAwaited());
+  fuse::OutliveKeeper();
   fuse::StagingPoint staging;
   if (line.IsForOthers()) RETURN_IF_ERROR(staging.Make());
   const std::string& place = line.IsForOthers() ? staging.path() : mount_point;
@@ -164,20 +168,21 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
   RETURN_IF_ERROR(fuse::ServeMount(
       files, {line.ListedSource(), place, arguments.kernel, answering, root, arguments.squash,
               arguments.mount.timeout, &meter, &end, arguments.mount.transport.hard,
-              arguments.allows_commands, &diagnostics, &launch}));
+              arguments.allows_commands, &diagnostics, &launch, records}));
   return settled;
 }
 
 // Says on standard error what it is waiting for if the cluster does not answer soon.
 Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options,
-                                                   fuse::RequestMeter& meter) {
+                                                   fuse::RequestMeter& meter,
+                                                   RecordStore* records) {
   absl::Notification finished;
   Thread notice("mount-notice", [&] {
     if (AwaitUntil(finished, Deadline::After(kSilentWait))) return;
     std::fprintf(stderr, "cairn-fuse: %s\n", MountWaitText(options).c_str());
   });
   Result<std::unique_ptr<MountedFileSystem>> files =
-      MountedFileSystem::Mount(options, [&meter] { return meter.Report(); });
+      MountedFileSystem::Mount(options, [&meter] { return meter.Report(); }, records);
   finished.Notify();
   notice.Join();
   return files;
@@ -189,6 +194,16 @@ Status StartTls(MountArguments& arguments) {
   if (!tls) ReportMissingCertificate(arguments.mount.metaservers);
   ASSIGN_OR_RETURN(arguments.mount.transport.tls, std::move(tls));
   return OkStatus();
+}
+
+// The result must outlive the mount.
+std::unique_ptr<RecordStore> StartRecords() {
+  Result<std::unique_ptr<RecordStore>> records = RecordStore::Create();
+  if (!records) {
+    LOG_WARN("this mount will not survive a crash cause=\"{}\"", records.error());
+    return nullptr;
+  }
+  return *std::move(records);
 }
 
 using Server = std::function<Status(MountedFileSystem&, fuse::MountEnd&)>;
@@ -213,16 +228,18 @@ Status Run(MountArguments arguments, const CommandLine& line, fuse::BackgroundSt
   RETURN_IF_ERROR(InitLogging(arguments.log));
   ReleaseFreedMemoryInBackground();
   RETURN_IF_ERROR(StartTls(arguments));
+  const auto records = StartRecords();
   fuse::RequestMeter meter;
-  ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files, Connect(arguments.mount, meter));
+  ASSIGN_OR_RETURN(std::unique_ptr<MountedFileSystem> files,
+                   Connect(arguments.mount, meter, records.get()));
   if (const auto rule = files->GetExport()) fuse::NarrowToExport(*rule, arguments);
-  return ServeAndFinish(std::move(files), arguments, meter,
-                        [&](MountedFileSystem& mounted, fuse::MountEnd& end) {
-                          return Serve(mounted, arguments, line, background, meter, end);
-                        });
+  return ServeAndFinish(
+      std::move(files), arguments, meter, [&](MountedFileSystem& mounted, fuse::MountEnd& end) {
+        return Serve(mounted, arguments, line, background, meter, end, records.get());
+      });
 }
 
-// ---- Upgrades (decision 0072) ----
+// ---- Upgrades and crashes (decisions 0072 and 0073) ----
 
 Result<MountArguments> PrepareTakeover(const CommandLine& line) {
   ASSIGN_OR_RETURN(MountArguments arguments, Prepare(line));
@@ -262,27 +279,66 @@ Status CheckTakeover(const CommandLine& line, const v1::MountHandover& saved) {
   std::_Exit(0);  // Stopping the threads would only delay the upgrade.
 }
 
+Status ServeInherited(const CommandLine& line, const MountArguments& arguments,
+                      fuse::RequestMeter& meter, MountedFileSystem::Inherited inherited,
+                      fuse::Takeover takeover, RecordStore* records) {
+  takeover.files = std::move(inherited.files);
+  const auto serve = [&](MountedFileSystem& files, fuse::MountEnd& end) {
+    const v1::SavedConnection& connection = takeover.saved.connection();
+    const fuse::Squash squash{static_cast<fuse::Squash::Whom>(connection.squashed_users()),
+                              connection.squash_uid(), connection.squash_gid()};
+    Diagnostics diagnostics(/*configuration=*/"", arguments.log.level, Probes());
+    return fuse::ServeMount(
+        files, {line.ListedSource(), connection.place(), arguments.kernel, nullptr,
+                InodeId(connection.root()), squash, arguments.mount.timeout, &meter, &end,
+                arguments.mount.transport.hard, arguments.allows_commands, &diagnostics,
+                &line.launch, records, &takeover});
+  };
+  return ServeAndFinish(std::move(inherited.file_system), arguments, meter, serve);
+}
+
 Status TakeOver(const CommandLine& line, v1::MountHandover saved) {
   Result<MountArguments> arguments = PrepareTakeover(line);
   const Status started = arguments ? StartSuccessor(*arguments) : arguments.error();
   if (!started.ok()) return fuse::ReturnToPredecessor(std::move(saved), started);
+  const auto records = StartRecords();
   fuse::RequestMeter meter;
   auto inherited = MountedFileSystem::Inherit(
-      arguments->mount, [&meter] { return meter.Report(); }, saved.client());
+      arguments->mount, [&meter] { return meter.Report(); }, saved.client(), records.get());
   if (!inherited) return fuse::ReturnToPredecessor(std::move(saved), inherited.error());
-  const auto serve = [&](MountedFileSystem& files, fuse::MountEnd& end) {
-    fuse::Takeover takeover{std::move(saved), std::move(inherited->files)};
-    const v1::SavedConnection& connection = takeover.saved.connection();
-    const fuse::Squash squash{static_cast<fuse::Squash::Whom>(connection.squashed_users()),
-                              connection.squash_uid(), connection.squash_gid()};
-    Diagnostics diagnostics(/*configuration=*/"", arguments->log.level, Probes());
-    return fuse::ServeMount(
-        files, {line.ListedSource(), connection.place(), arguments->kernel, nullptr,
-                InodeId(connection.root()), squash, arguments->mount.timeout, &meter, &end,
-                arguments->mount.transport.hard, arguments->allows_commands, &diagnostics,
-                &line.launch, &takeover});
-  };
-  return ServeAndFinish(std::move(inherited->file_system), *arguments, meter, serve);
+  return ServeInherited(line, *arguments, meter, *std::move(inherited), {std::move(saved), {}},
+                        records.get());
+}
+
+Status Recover(CommandLine line, fuse::Crash crash) {
+  // A path that leads through the mount would block for ever, because nobody serves that yet.
+  constexpr unsigned kSecondsToReadSettings = 10;
+  ::alarm(kSecondsToReadSettings);
+  RETURN_IF_ERROR(
+      InitLogging({.name = "cairn-fuse", .syslog = line.foreground ? "" : kSyslogSocket}));
+  ASSIGN_OR_RETURN(fuse::CrashedMount crashed,
+                   fuse::LoadCrashedMount(crash.state.get(), crash.connection));
+  crash.state = Descriptor();
+  fuse::Takeover takeover;
+  line.launch = *takeover.saved.mutable_launch() = crashed.state.launch();
+  *takeover.saved.mutable_connection() = crashed.state.connection();
+  takeover.saved.mutable_connection()->set_file_descriptor(crash.connection);
+  takeover.saved.set_failure("it has crashed");
+  ASSIGN_OR_RETURN(MountArguments arguments, PrepareTakeover(line));
+  if (arguments.log.file.starts_with(line.launch.mount_point() + "/")) arguments.log.file.clear();
+  RETURN_IF_ERROR(StartSuccessor(arguments));
+  ::alarm(0);
+  LOG_ERROR("the mount's process has crashed, recovering mount_point={} signal={} pid={}",
+            line.launch.mount_point(), crash.signal, getpid());
+  const auto records = StartRecords();
+  fuse::RequestMeter meter;
+  ASSIGN_OR_RETURN(MountedFileSystem::Inherited inherited,
+                   MountedFileSystem::Recover(
+                       arguments.mount, [&meter] { return meter.Report(); }, crashed.state,
+                       crashed.work, records.get()));
+  takeover.crashed = std::move(crashed);
+  return ServeInherited(line, arguments, meter, std::move(inherited), std::move(takeover),
+                        records.get());
 }
 
 // ---- Mounting ----
@@ -300,6 +356,7 @@ Status Mount(const CommandLine& line, MountArguments arguments, fuse::Background
     arguments.log.syslog = kSyslogSocket;
     RETURN_IF_ERROR(background.Detach());
   }
+  RETURN_IF_ERROR(fuse::StartKeeper(line.words, !line.foreground, background.descriptor()));
   return Run(std::move(arguments), line, background);
 }
 
@@ -312,6 +369,12 @@ Status Remount(const CommandLine& line, const MountArguments& arguments) {
 int Main(CommandLine line) {
   fuse::BackgroundStart background(
       [&line](const Status& reason) { return FailureCode(line, reason); });
+  if (std::optional<fuse::Crash> crash = fuse::ReceiveCrash()) {
+    const Status status = Recover(line, *std::move(crash));
+    if (status.ok()) return 0;
+    LOG_ERROR("the mount has ended cause=\"{}\"", status);
+    return FailureCode(line, status);
+  }
   Result<std::optional<v1::MountHandover>> handover = fuse::ReceiveHandover();
   if (!handover) return background.TellFailure(handover.error());
   if (std::optional<v1::MountHandover>& saved = *handover) {
@@ -345,6 +408,7 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : cairn::UsageCode(line);
   }
+  line.words = argv;
   line.launch = cairn::fuse::DescribeLaunch(argc, argv);
   return cairn::Main(std::move(line));
 }

@@ -22,6 +22,7 @@
 #include "common/utab.h"
 #include "fuse_client/end_signals.h"
 #include "fuse_client/fuse_bridge.h"
+#include "fuse_client/keeper.h"
 #include "fuse_client/kernel_cache.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/mount_upgrade.h"
@@ -127,7 +128,8 @@ class Greeter {
   // On the thread that is going to serve.
   explicit Greeter(const SessionOptions& options) : options_(options), server_(pthread_self()) {}
   ~Greeter() { (void)Finish(); }
-  void Start() {
+  void Start(std::function<void()> on_answer) {
+    on_answer_ = std::move(on_answer);
     thread_ = std::thread([this] { Greet(); });
   }
   // Waits for the answer; kUnavailable: there was an error instead.
@@ -146,11 +148,13 @@ class Greeter {
       return;
     }
     RaiseKernelReadahead(root.st_dev);
+    on_answer_();
     options_.on_answering();
   }
 
   const SessionOptions& options_;
   const pthread_t server_;
+  std::function<void()> on_answer_;
   Status status_;  // written by the thread, read once it is joined
   std::thread thread_;
 };
@@ -224,8 +228,37 @@ void ServeInheritedInit(fuse_session* session) {
   }).join();
 }
 
+// REQUIRES: INIT has been answered, and the records are complete.
+void PrepareForCrash(fuse_session* session, MountContext& context, const SessionOptions& options) {
+  if (options.records == nullptr) return;
+  v1::SavedConnection connection;
+  DescribeConnection(*context.link, connection);
+  connection.set_place(options.mount_point);
+  options.records->Put(v1::CrashState::kConnectionFieldNumber, 0, connection);
+  options.records->Put(v1::CrashState::kLaunchFieldNumber, 0, *options.launch);
+  EntrustToKeeper(fuse_session_fd(session), options.records->descriptor(),
+                  AbortFileOf(connection.device()));
+}
+
+void TakeOverCrashed(fuse_session* session, MountContext& context, const CrashedMount& crashed,
+                     const Takeover& takeover) {
+  RestoreCrashedMount(crashed, takeover.files, context);
+  ServeInheritedInit(session);
+  CommitTakeover(takeover.saved);
+  FailInterruptedRequests(crashed, fuse_session_fd(session));
+  context.files.ContinueInherited();
+  LOG_INFO("recovered from the crash open_files={} repeated_calls={} failed_calls={}",
+           takeover.files.size(), crashed.repeated.size(),
+           crashed.failed.size() + crashed.failed_calls.size());
+}
+
 // A failure gives the mount back to the predecessor.
 Status TakeOver(fuse_session* session, MountContext& context, Takeover& takeover) {
+  if (takeover.crashed) {
+    TakeOverCrashed(session, context, *takeover.crashed, takeover);
+    takeover = {};
+    return OkStatus();
+  }
   const Status restored = RestoreMount(takeover.saved, takeover.files, context);
   if (!restored.ok()) return ReturnToPredecessor(std::move(takeover.saved), restored);
   ServeInheritedInit(session);
@@ -265,8 +298,10 @@ Status MountAndRun(fuse_session* session, MountContext& context, const SessionOp
   if (takeover != nullptr) {
     status = status.ok() ? TakeOver(session, context, *takeover)
                          : ReturnToPredecessor(takeover->saved, status);
+    if (status.ok()) PrepareForCrash(session, context, options);
   }
   if (status.ok()) status = RunLoop(session, options.hard);
+  DismissKeeper();
   signals.OnLoopEnded();
   if (upgrade) upgrade->Cancel();
   files.locks().EndWaits();  // their replies need the session
@@ -285,20 +320,22 @@ Status MountAndRun(fuse_session* session, MountContext& context, const SessionOp
 
 Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   Greeter greeter(options);
-  KernelLink link(options.root, options.squash, options.meter);
+  KernelLink link(options.root, options.squash, options.meter, options.records);
+  fuse_session* session = nullptr;
   MountContext context{files,
-                       [&greeter, is_new = options.takeover == nullptr] {
-                         if (is_new) greeter.Start();
+                       [&, is_new = options.takeover == nullptr] {
+                         if (!is_new) return;
+                         greeter.Start([&] { PrepareForCrash(session, context, options); });
                        },
                        &link,
                        options.timeout,
                        options.end,
                        options.allows_commands,
-                       options.diagnostics};
+                       options.diagnostics,
+                       options.records};
   Arguments arguments(options);
   fuse_lowlevel_ops operations = Operations();
-  fuse_session* session =
-      fuse_session_new(arguments.get(), &operations, sizeof(operations), &context);
+  session = fuse_session_new(arguments.get(), &operations, sizeof(operations), &context);
   if (session == nullptr) {
     Status refusal(ErrorCode::kInvalidArgument, "libfuse rejected the mount options");
     if (options.takeover == nullptr) return refusal;
@@ -309,9 +346,10 @@ Status ServeMount(MountedFileSystem& files, const SessionOptions& options) {
   Status status = MountAndRun(session, context, options);
   files.SetKernelCache(nullptr);  // unmounted: nothing is kept any more
   context.late_replies->Close();
+  const Status greeted = greeter.Finish();
+  DismissKeeper();  // The greeter may have come late.
   fuse_session_destroy(session);
-  RETURN_IF_ERROR(status);
-  return greeter.Finish();
+  return status.ok() ? greeted : status;
 }
 
 }  // namespace cairn::fuse

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cairn/v1/handover.pb.h"
 #include "client/file_system.h"
 #include "common/status.h"
+#include "fuse_client/crashed_mount.h"
 #include "fuse_client/mount_end.h"
 #include "fuse_client/request_meter.h"
 #include "fuse_client/squash.h"
@@ -19,6 +21,8 @@ namespace cairn::fuse {
 struct Takeover {
   v1::MountHandover saved;
   std::vector<OpenFilePtr> files;
+  // If the predecessor has crashed, `saved` has only the launch, the connection and the failure.
+  std::optional<CrashedMount> crashed{};
 };
 
 struct SessionOptions {
@@ -36,6 +40,7 @@ struct SessionOptions {
   bool allows_commands = true;
   Diagnostics* diagnostics = nullptr;  // If it is set, so is the meter.
   const v1::MountLaunch* launch = nullptr;  // Without it the mount cannot be upgraded.
+  RecordStore* records = nullptr;           // Those of `files`. If null, a crash ends the mount.
   // If set, that mount is served in place of a new one, and `on_answering` is not called.
   // It is emptied once the mount is taken over.
   Takeover* takeover = nullptr;

@@ -7,11 +7,21 @@
 #include <string>
 #include <utility>
 
+#include "fuse_client/crashed_mount.h"
 #include "fuse_client/directory_stream.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/open_handle.h"
 
 namespace cairn::fuse {
+
+void DescribeConnection(const KernelLink& link, v1::SavedConnection& connection) {
+  connection.set_init_request(link.init_request());
+  connection.set_device(link.device());
+  connection.set_root(link.root().value);
+  connection.set_squashed_users(static_cast<uint32_t>(link.squash().whom));
+  connection.set_squash_uid(link.squash().uid);
+  connection.set_squash_gid(link.squash().gid);
+}
 
 Status SaveMount(MountContext& mount, v1::MountHandover& saved) {
   KernelLink& link = *mount.link;
@@ -19,12 +29,7 @@ Status SaveMount(MountContext& mount, v1::MountHandover& saved) {
   ASSIGN_OR_RETURN(std::vector<std::string> waiting,
                    link.calls().ListKept(saved.upgrade_request()));
   for (std::string& request : waiting) connection.add_waiting_requests(std::move(request));
-  connection.set_init_request(link.init_request());
-  connection.set_device(link.device());
-  connection.set_root(link.root().value);
-  connection.set_squashed_users(static_cast<uint32_t>(link.squash().whom));
-  connection.set_squash_uid(link.squash().uid);
-  connection.set_squash_gid(link.squash().gid);
+  DescribeConnection(link, connection);
 
   std::vector<OpenFilePtr> files;
   for (const auto& [number, handle] : mount.open_files.ListOpen()) {
@@ -62,11 +67,13 @@ Status RestoreMount(const v1::MountHandover& saved, const std::vector<OpenFilePt
         O_RDONLY;
     const WriteScopes::Moment opened{each.writes_at_open(), each.power_losses_at_open(),
                                      each.was_incomplete()};
+    mount.files.RecordOpen(each.handle(), *file, 0);
     mount.open_files.Restore(
         each.handle(), std::make_shared<Handle>(*file++, is_writable, opened, each.was_read()));
   }
   for (const v1::SavedDirectoryHandle& each : saved.directories()) {
     mount.open_directories.Restore(each.handle(), std::make_shared<DirectoryStream>(each));
+    RecordDirectory(mount, each.handle());
   }
   mount.link->nodes().Restore(saved.nodes());
   for (const v1::SavedKey& each : saved.change_keys()) {
@@ -77,9 +84,9 @@ Status RestoreMount(const v1::MountHandover& saved, const std::vector<OpenFilePt
   }
   mount.scopes.Restore(saved.scopes());
   mount.deletions.Restore(saved.deletions());
-  const auto& waiting = saved.connection().waiting_requests();
-  std::deque<std::string> requests(waiting.begin(), waiting.end());
-  requests.push_front(saved.connection().init_request());
+  std::deque<InheritedRequest> requests{{saved.connection().init_request()}};
+  for (const std::string& request : saved.connection().waiting_requests())
+    requests.push_back({request});
   mount.link->Replay(std::move(requests));
   return OkStatus();
 }

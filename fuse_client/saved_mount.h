@@ -8,6 +8,9 @@
 
 namespace cairn::fuse {
 
+// Sets all but the descriptor, the place and the waiting requests.
+void DescribeConnection(const KernelLink& link, v1::SavedConnection& connection);
+
 // Returns kBusy if the file system has not settled. REQUIRES: the gate is sealed.
 Status SaveMount(MountContext& mount, v1::MountHandover& saved);
 // `files` are those that the file system has inherited. REQUIRES: the session is not served yet.

@@ -246,7 +246,7 @@ Status ReturnToPredecessor(v1::MountHandover handover, const Status& cause) {
 
 void CommitTakeover(const v1::MountHandover& handover) {
   ::fcntl(handover.connection().file_descriptor(), F_SETFD, FD_CLOEXEC);
-  ::close(handover.previous_program());
+  if (handover.previous_program() != 0) ::close(handover.previous_program());
   // After a return, the process may be named after that descriptor.
   ::prctl(PR_SET_NAME, std::filesystem::path(handover.launch().program()).filename().c_str());
   const sigset_t blocked = EndingSignals();

@@ -74,6 +74,7 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
   }
   {
     const absl::MutexLock lock(&mu_);
+    Record(handle, &scope);
     scopes_[handle] = std::move(scope);
     OnScopesChanged();
   }
@@ -206,6 +207,7 @@ void WriteScopes::End(uint64_t handle) {
   absl::ReleasableMutexLock taking(&mu_);
   const auto ended = scopes_.extract(handle);
   if (ended.empty()) return;
+  Record(handle, nullptr);
   OnScopesChanged();
   taking.Release();
   const Scope& scope = ended.mapped();

@@ -39,8 +39,10 @@ class WriteScopes {
     bool includes_all = false;
   };
 
-  WriteScopes(MountedFileSystem& files, const Clock& clock, ProcessReader read_process)
-      : files_(files), lineages_(clock, std::move(read_process)) {}
+  // `records` may be null.
+  WriteScopes(MountedFileSystem& files, const Clock& clock, ProcessReader read_process,
+              RecordStore* records = nullptr)
+      : files_(files), records_(records), lineages_(clock, std::move(read_process)) {}
 
   // Replaces an earlier scope of the handle.
   void Begin(uint64_t handle, Actor owner, bool includes_all, JobDescription job = {});
@@ -143,6 +145,7 @@ class WriteScopes {
   };
 
   static void SaveScope(const Scope& scope, v1::SavedScope& saved);
+  void Record(uint64_t handle, const Scope* scope);  // Null erases the record.
   Scope RestoreScope(const v1::SavedScope& saved);
   std::vector<InodeId> FindMapped(Actor owner, const Lineage& lineage);
   void OnScopesChanged() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -161,6 +164,7 @@ class WriteScopes {
   std::vector<InodeId> FindDerived(uint64_t handle) ABSL_LOCKS_EXCLUDED(mu_);
 
   MountedFileSystem& files_;
+  RecordStore* const records_;
   ProcessLineages lineages_;
   std::atomic<bool> has_scopes_{false};
   std::atomic<bool> has_retries_{false};

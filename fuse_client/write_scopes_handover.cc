@@ -2,8 +2,10 @@
 #include <memory>
 #include <utility>
 
+#include "cairn/v1/crash_state.pb.h"
 #include "fuse_client/write_scopes.h"
 #include "rpc/handover_fields.h"
+#include "rpc/record_store.h"
 
 namespace cairn::fuse {
 namespace {
@@ -128,6 +130,17 @@ WriteScopes::Scope WriteScopes::RestoreScope(const v1::SavedScope& saved) {
   return scope;
 }
 
+// The record does not follow what the job writes, so after a crash the scope includes all files.
+void WriteScopes::Record(uint64_t handle, const Scope* scope) {
+  if (records_ == nullptr) return;
+  if (scope == nullptr) return records_->Erase(v1::CrashState::kScopesFieldNumber, handle);
+  v1::SavedScope saved;
+  saved.set_handle(handle);
+  SaveScope(*scope, saved);
+  saved.set_includes_all(true);
+  records_->Put(v1::CrashState::kScopesFieldNumber, handle, saved);
+}
+
 void WriteScopes::Save(v1::SavedScopes& saved) {
   const absl::MutexLock lock(&mu_);
   saved.set_writes(writes_);
@@ -154,7 +167,8 @@ void WriteScopes::Save(v1::SavedScopes& saved) {
 void WriteScopes::Restore(const v1::SavedScopes& saved) {
   const absl::MutexLock lock(&mu_);
   writes_ = saved.writes();
-  for (const v1::SavedScope& each : saved.scopes()) scopes_[each.handle()] = RestoreScope(each);
+  for (const v1::SavedScope& each : saved.scopes())
+    Record(each.handle(), &(scopes_[each.handle()] = RestoreScope(each)));
   for (const v1::SavedScopes::Mappable& each : saved.mappable()) {
     mappable_[each.handle()] = {{each.thread(), each.uid()}, InodeId(each.inode())};
   }

@@ -1,8 +1,8 @@
 # The hot messages travel with reads, writes and changes of names. The cold ones serve tools and reports.
-set(hot_protos chunk cluster command common hello job_records local metadata methods raft records snapshot_records
-    transaction trash_records)
-set(cold_protos admin backup diagnosis exports files handover jobs layouts mirrors monitoring queues quotas snapshots
-    trash upgrade)
+set(hot_protos chunk cluster command common crash_state handover hello job_records local metadata methods raft records
+    snapshot_records transaction trash_records)
+set(cold_protos admin backup diagnosis exports files jobs layouts mirrors monitoring queues quotas snapshots trash
+    upgrade)
 list(TRANSFORM hot_protos PREPEND cairn/v1/)
 list(TRANSFORM cold_protos PREPEND cairn/v1/)
 list(APPEND cold_protos grpc/reflection/v1alpha/reflection)

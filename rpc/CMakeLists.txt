@@ -3,7 +3,7 @@ cairn_library(cairn_rpc
           frame_reader.cc frame_writer.cc hello.cc listener.cc packet.cc payload.cc peer_trust.cc poller.cc server.cc server_call.cc
           server_connection.cc socket_bio.cc stream.cc tls.cc tls_stream.cc leader_finder.cc
           certificate.cc host_config.cc method_table.cc missing_certificate.cc refusal_log.cc rights.cc roles.cc tls_credentials.cc
-          call_progress.cc json.cc keep_alive.cc link_state.cc server_probes.cc
+          call_progress.cc json.cc keep_alive.cc link_state.cc record_store.cc server_probes.cc
   DEPS cairn_common cairn_proto cairn_asio OpenSSL::SSL OpenSSL::Crypto absl::flat_hash_map absl::strings absl::synchronization)
 # Asio 1.22 allocates with aligned_alloc only where a header of the C++ library came before it, so two files may
 # disagree on how the same memory is freed.

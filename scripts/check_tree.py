@@ -20,6 +20,9 @@ MAX_PUBLIC_FIELDS = 12
 MIRRORED = ["common", "permissions", "namespace", "rpc", "raft", "metaserver", "chunkserver",
             "client", "monitoring", "health"]
 COVERED_BY = {
+    "client/mount_calls.cc": "tests/client/file_system_test.cc",
+    **dict.fromkeys(["client/crash_recorder.cc", "client/unfinished_work.cc"],
+                    "tests/client/crash_recovery_test.cc"),
     **dict.fromkeys(["client/locks/lock_handover.cc", "client/metadata/session_handover.cc",
                      "client/write/file_writer_handover.cc"], "tests/client/handover_test.cc"),
     **dict.fromkeys(["chunkserver/replication/layers/layer_calls.cc",

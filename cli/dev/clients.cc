@@ -86,6 +86,8 @@ Result<std::vector<ProcessIdentity>> RunningClients(const DevCluster& cluster) {
       clients.push_back(program.identity);
     }
   }
+  // A keeper comes before its worker, which it would replace after a kill.
+  std::ranges::stable_sort(clients, {}, &ProcessIdentity::start_time);
   return clients;
 }
 

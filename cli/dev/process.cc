@@ -24,6 +24,7 @@ constexpr std::chrono::seconds kSilentWait{2};
 
 struct ProcStat {
   char state = 'X';
+  pid_t parent = 0;
   uint64_t start_time = 0;
 };
 
@@ -35,8 +36,8 @@ std::optional<ProcStat> ReadProcStat(pid_t pid) {
   std::istringstream fields(text.substr(name_end + 1));
   ProcStat stat;
   std::string skipped;
-  fields >> stat.state;
-  for (int field = 4; field < 22; ++field) fields >> skipped;
+  fields >> stat.state >> stat.parent;
+  for (int field = 5; field < 22; ++field) fields >> skipped;
   if (!(fields >> stat.start_time)) return std::nullopt;
   return stat;
 }
@@ -115,6 +116,18 @@ ProcessState StateOf(const ProcessIdentity& identity) {
     return ProcessState::kDown;
   }
   return stat->state == 'T' ? ProcessState::kPaused : ProcessState::kRunning;
+}
+
+std::vector<ProcessIdentity> ChildrenOf(const ProcessIdentity& identity) {
+  std::vector<ProcessIdentity> children;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc", error)) {
+    const auto pid = ParsePid(entry.path().filename().string());
+    const auto stat = pid ? ReadProcStat(*pid) : std::nullopt;
+    if (stat && stat->parent == identity.pid)
+      children.push_back({*pid, stat->start_time, BootId()});
+  }
+  return children;
 }
 
 Status SignalProcess(const ProcessIdentity& identity, int signal) {

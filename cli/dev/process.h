@@ -34,6 +34,7 @@ Status StorePidFile(const std::string& path, const ProcessIdentity& identity);
 Result<ProcessIdentity> IdentityOf(pid_t pid);
 // A zombie is down, and so is a process that merely has the same pid.
 ProcessState StateOf(const ProcessIdentity& identity);
+std::vector<ProcessIdentity> ChildrenOf(const ProcessIdentity& identity);
 
 // Never reaches another process. kNotFound: it is gone.
 Status SignalProcess(const ProcessIdentity& identity, int signal);

@@ -209,8 +209,16 @@ Status AwaitCluster(DevCluster& cluster, Deadline deadline, const Teller& warn) 
 Status SignalMember(const DevCluster& cluster, const DevMember& member, int signal) {
   ASSIGN_OR_RETURN(const auto running, cluster.Running(member));
   if (!running) return Status::Error(ErrorCode::kNotFound, "{} is down", member.name());
+  // A mount has a keeper and a worker. The keeper goes first, or it would replace a killed worker.
+  std::vector<ProcessIdentity> processes = ChildrenOf(*running);
   RETURN_IF_ERROR(SignalProcess(*running, signal));
-  const auto reached = [&] { return Reached(StateOf(*running), signal); };
+  for (const ProcessIdentity& child : processes) RETURN_IF_ERROR(SignalIfRunning(child, signal));
+  processes.push_back(*running);
+  const auto reached = [&] {
+    return std::ranges::all_of(processes, [signal](const ProcessIdentity& process) {
+      return Reached(StateOf(process), signal);
+    });
+  };
   if (WaitUntil(Deadline::After(kSignalTime), reached)) return OkStatus();
   return Status::Error(ErrorCode::kDeadlineExceeded, "{} (pid {}) did not respond to signal {}",
                        member.name(), running->pid, signal);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "client/open_file.h"
 #include "common/backoff.h"
 
 namespace cairn::client {
@@ -39,6 +40,7 @@ uint64_t HeldLocks::Begin(const LockOwner& owner, const OpenFile* through, const
   AwaitUntil(mu_, is_free, deadline);
   Holding& holding = holdings_[owner];
   holding.through = through;
+  holding.handle = through == nullptr ? 0 : through->number.load();
   holding.pid = pid;
   ++holding.in_flight;
   return ++holding.requests;
@@ -61,6 +63,7 @@ void HeldLocks::EndGranted(const LockOwner& owner, uint64_t first, uint64_t last
   if (holding == holdings_.end()) return;  // The session was lost meanwhile.
   Cut(holding->second.ranges, first, last);
   holding->second.ranges[first] = last;
+  Record(owner, holding->second);
   End(holding);
 }
 
@@ -132,12 +135,13 @@ void HeldLocks::LetGo(const LockOwner& owner, uint64_t first, uint64_t last, uin
   Holding& held = holding->second;
   if (held.requests != mark || held.in_flight > 0) return;
   Cut(held.ranges, first, last);
+  Record(owner, held);
   if (held.empty()) holdings_.erase(holding);
 }
 
 void HeldLocks::Forget(const LockOwner& owner) {
   absl::MutexLock lock(&mu_);
-  holdings_.erase(owner);
+  if (holdings_.erase(owner) > 0) Record(owner, {});
 }
 
 bool HeldLocks::MayHold(const LockOwner& owner) const {

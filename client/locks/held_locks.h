@@ -13,6 +13,7 @@
 #include "client/file_locks.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "rpc/record_store.h"
 
 namespace cairn::client {
 
@@ -29,6 +30,9 @@ struct LockOwner {
 // Thread-safe.
 class HeldLocks {
  public:
+  // REQUIRES: this precedes all other calls (decision 0073).
+  void RecordIn(RecordStore* records) { records_ = records; }
+
   // Registers a lock request that is about to be sent through this open file, and returns its
   // number. It first waits for any release of the owner's locks, because the kernel reuses owner
   // ids.
@@ -78,6 +82,7 @@ class HeldLocks {
  private:
   struct Holding {
     const OpenFile* through = nullptr;
+    uint64_t handle = 0;  // The number of that file.
     uint32_t pid = 0;
     uint64_t requests = 0;  // This counts all requests so far.
     uint64_t in_flight = 0;
@@ -90,7 +95,12 @@ class HeldLocks {
   };
   static void Close(Holding& holding);
   void End(std::map<LockOwner, Holding>::iterator holding) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  static void Describe(const LockOwner& owner, const Holding& holding,
+                       v1::SavedLocks::Holding& saved);
+  // It must follow every change of the ranges.
+  void Record(const LockOwner& owner, const Holding& holding) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  RecordStore* records_ = nullptr;
   mutable absl::Mutex mu_;
   std::map<LockOwner, Holding> holdings_ ABSL_GUARDED_BY(mu_);
 };

@@ -1,11 +1,46 @@
-// Saves and restores the locks and the waits for a handover (decision 0072).
+// Saves and restores the locks and the waits for a handover (decision 0072), and records them for a
+// crash (decision 0073).
 #include <algorithm>
 #include <tuple>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/hash/hash.h"
+#include "cairn/v1/crash_state.pb.h"
 #include "client/locks/lock_manager.h"
+#include "client/open_file.h"
 
 namespace cairn::client {
+
+void HeldLocks::Describe(const LockOwner& owner, const Holding& holding,
+                         v1::SavedLocks::Holding& saved) {
+  saved.set_inode(owner.inode.value);
+  saved.set_owner(owner.owner);
+  saved.set_flock(owner.flock);
+  saved.set_pid(holding.pid);
+  saved.mutable_ranges()->insert(holding.ranges.begin(), holding.ranges.end());
+}
+
+// A program may hold thousands of ranges. The record has one that covers them all.
+void HeldLocks::Record(const LockOwner& owner, const Holding& holding) {
+  constexpr int kField = v1::CrashState::kLocksFieldNumber;
+  constexpr size_t kMaxRecordedRanges = 8;
+  if (records_ == nullptr) return;
+  const uint64_t id = absl::Hash<std::tuple<uint64_t, uint64_t, uint64_t, bool>>()(
+      {owner.session.value, owner.inode.value, owner.owner, owner.flock});
+  if (holding.ranges.empty()) return records_->Erase(kField, id);
+  v1::RecordedLock record;
+  if (holding.ranges.size() <= kMaxRecordedRanges) {
+    Describe(owner, holding, *record.mutable_holding());
+  } else {
+    const Holding covering{
+        .pid = holding.pid,
+        .ranges = {{holding.ranges.begin()->first, holding.ranges.rbegin()->second}}};
+    Describe(owner, covering, *record.mutable_holding());
+  }
+  record.set_session(owner.session.value);
+  record.set_handle(holding.handle);
+  records_->Put(kField, id, record);
+}
 
 Status HeldLocks::Save(SessionId session, const std::vector<const OpenFile*>& files,
                        v1::SavedLocks& saved) const {
@@ -16,13 +51,9 @@ Status HeldLocks::Save(SessionId session, const std::vector<const OpenFile*>& fi
     if (holding.releasing > 0) return {ErrorCode::kBusy, "a lock is being released"};
     if (holding.ranges.empty() || owner.session != session) continue;
     v1::SavedLocks::Holding& each = *saved.add_holdings();
-    each.set_inode(owner.inode.value);
-    each.set_owner(owner.owner);
-    each.set_flock(owner.flock);
-    each.set_pid(holding.pid);
+    Describe(owner, holding, each);
     const auto index = indexes.find(holding.through);
     if (index != indexes.end()) each.set_descriptor_index(index->second);
-    each.mutable_ranges()->insert(holding.ranges.begin(), holding.ranges.end());
   }
   return OkStatus();
 }
@@ -31,13 +62,16 @@ void HeldLocks::Restore(SessionId session, const std::vector<const OpenFile*>& f
                         const v1::SavedLocks& saved) {
   const absl::MutexLock lock(&mu_);
   for (const v1::SavedLocks::Holding& each : saved.holdings()) {
-    Holding& holding = holdings_[{session, InodeId(each.inode()), each.owner(), each.flock()}];
+    const LockOwner owner{session, InodeId(each.inode()), each.owner(), each.flock()};
+    Holding& holding = holdings_[owner];
     if (each.has_descriptor_index() && each.descriptor_index() < files.size()) {
       holding.through = files[each.descriptor_index()];
+      holding.handle = holding.through->number;
     }
     holding.pid = each.pid();
     holding.requests = 1;
     holding.ranges.insert(each.ranges().begin(), each.ranges().end());
+    Record(owner, holding);
   }
 }
 
@@ -55,10 +89,28 @@ Status LockManager::Save(const std::vector<const OpenFile*>& files, v1::SavedLoc
   return held_.Save(metadata_->session().Current(), files, saved);
 }
 
-void LockManager::Restore(const std::vector<const OpenFile*>& files, const v1::SavedLocks& saved) {
-  held_.Restore(metadata_->session().Current(), files, saved);
+void LockManager::Restore(SessionId session, const std::vector<const OpenFile*>& files,
+                          const v1::SavedLocks& saved) {
+  held_.Restore(session, files, saved);
+  for (const v1::SavedLocks::Holding& each : saved.holdings()) {
+    if (each.has_descriptor_index()) continue;  // Otherwise its file has been closed.
+    ReleaseLater({session, InodeId(each.inode()), each.owner(), each.flock()});
+  }
+  for (const v1::LockRequest& wait : saved.waits()) RecordWait(wait, /*is_queued=*/true);
   const absl::MutexLock lock(&mu_);
   inherited_waits_.assign(saved.waits().begin(), saved.waits().end());
+}
+
+void LockManager::RestoreLost(const std::vector<const OpenFile*>& files,
+                              const v1::SavedLocks& saved) {
+  held_.Restore(kBeforeCrash, files, saved);
+}
+
+void LockManager::RecordWait(const v1::LockRequest& request, bool is_queued) {
+  constexpr int kField = v1::CrashState::kLockWaitsFieldNumber;
+  if (records_ == nullptr) return;
+  const uint64_t id = request.id().sequence();
+  is_queued ? records_->Put(kField, id, request) : records_->Erase(kField, id);
 }
 
 bool LockManager::ContinueInheritedWait(v1::LockRequest& request) {

@@ -222,6 +222,7 @@ void LockManager::Enqueue(uint64_t wait) {
     const auto found = waits_.find(wait);
     if (found == waits_.end()) return;
     found->second.MarkQueued();
+    RecordWait(found->second.request, /*is_queued=*/true);
     poll_now = decided_early_.erase(found->second.request.id().sequence()) > 0 ||
                found->second.interrupted();
     if (!std::exchange(poll_timer_armed_, true)) {
@@ -344,6 +345,7 @@ void LockManager::FinishWait(uint64_t wait, const Status& status) {
   const Attempt& attempt = entry.attempt;
   status.ok() ? held_.EndGranted(attempt.owner, attempt.first, attempt.last)
               : held_.EndRefused(attempt.owner);
+  RecordWait(entry.request, /*is_queued=*/false);
   const bool delivered = entry.decided && entry.decided(status);
   if (!delivered && status.ok()) UndoGrant(attempt);
 }

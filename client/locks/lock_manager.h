@@ -66,7 +66,12 @@ class LockManager final : public FileLocks {
   // As in HeldLocks. A wait keeps its request and its place in the queue (rule L8), if Await() is
   // called for the same lock after Restore().
   Status Save(const std::vector<const OpenFile*>& files, v1::SavedLocks& saved) const;
-  void Restore(const std::vector<const OpenFile*>& files, const v1::SavedLocks& saved);
+  void Restore(SessionId session, const std::vector<const OpenFile*>& files,
+               const v1::SavedLocks& saved);
+  // These locks have ended in a crash.
+  void RestoreLost(const std::vector<const OpenFile*>& files, const v1::SavedLocks& saved);
+  // REQUIRES: this precedes all other calls (decision 0073).
+  void RecordIn(RecordStore* records) { held_.RecordIn(records_ = records); }
 
  private:
   // Every retry of a cancel must have the same request id. A new request would find nothing to
@@ -117,6 +122,7 @@ class LockManager final : public FileLocks {
   void UndoGrant(const Attempt& attempt);
   // Gives the request the id of an equal one that the predecessor has queued, if there is one.
   bool ContinueInheritedWait(v1::LockRequest& request);
+  void RecordWait(const v1::LockRequest& request, bool is_queued);
   // Marks the wait as queued after its first request has returned, and starts polling.
   void Enqueue(uint64_t wait);
   Status Release(MetadataClient& metadata, const LockOwner& owner, uint64_t first, uint64_t last);
@@ -145,6 +151,7 @@ class LockManager final : public FileLocks {
   MetadataClient background_metadata_;
   const Handles handles_;
   const Timing timing_;
+  RecordStore* records_ = nullptr;
   HeldLocks held_;
   mutable absl::Mutex mu_;
   bool ended_ ABSL_GUARDED_BY(mu_) = false;

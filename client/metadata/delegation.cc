@@ -27,6 +27,7 @@ Status RefusalAfterLoss() {
 // ---- Start and end ----
 
 void Delegation::Start() {
+  if (std::exchange(is_started_, true)) return;
   sender_ = Thread("client-changes", [this] { RunSender(); });
 }
 
@@ -202,6 +203,10 @@ Result<Delegation::Route> Delegation::Change(v1::Command command, SessionId boun
     std::optional<LocalReply> reply =
         state_.Run(command, wanted, check ? ChangeFilter(std::cref(admits)) : nullptr);
     if (admission == Admission::kLater) return Route{{}, {}, {}, /*is_held_back=*/true};
+    if (reply && command.has_lock()) {
+      recorded_.set_last_lock(state_.newest());
+      RecordQueue();
+    }
     if (reply) {
       const bool opens = command.has_create() || command.has_open_truncate();
       if (opens && reply->entry.has_file()) reply->entry.set_token(std::string(kDeferredToken));
@@ -347,6 +352,23 @@ uint64_t Delegation::losses() const {
   return losses_;
 }
 
+// ---- Crashes ----
+
+uint64_t Delegation::FindQueuedChange(InodeId inode) const {
+  absl::MutexLock lock(&mu_);
+  const uint64_t change = std::min(state_.LastChangeOf(inode), state_.newest_change());
+  return change > state_.committed() ? change : 0;
+}
+
+uint64_t Delegation::committed() const {
+  absl::MutexLock lock(&mu_);
+  return state_.committed();
+}
+
+void Delegation::RecordQueue() {
+  if (records_ != nullptr) records_->Put(v1::CrashState::kQueueFieldNumber, 0, recorded_);
+}
+
 // ---- The sending thread ----
 
 void Delegation::RunSender() {
@@ -410,6 +432,8 @@ bool Delegation::OnBatchAnswer(const Result<v1::CommitChangesResponse>& reply, u
   if (reply) {
     batch_error_ = OkStatus();
     state_.OnBatchReply(*reply, callbacks_);
+    recorded_.set_committed(state_.committed());
+    RecordQueue();
     return true;
   }
   if (!IsTransient(reply.error().code()) && state_.OnBatchRefused()) return true;

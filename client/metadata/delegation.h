@@ -11,11 +11,12 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
-#include "cairn/v1/handover.pb.h"
+#include "cairn/v1/crash_state.pb.h"
 #include "client/cache/metadata_cache.h"
 #include "client/delegation/delegation_state.h"
 #include "client/metadata/leader_channel.h"
 #include "common/thread.h"
+#include "rpc/record_store.h"
 
 namespace cairn::client {
 
@@ -45,7 +46,7 @@ class Delegation {
       : leader_(leader), session_(session), cache_(cache), state_(clock_, timing) {}
   ~Delegation() { Stop(Deadline::After(Duration::zero())); }
 
-  void Start();
+  void Start();  // A second call does nothing.
   // Commits the queue and ends the thread. What is left at the deadline is logged as lost. The
   // delegation ends with the session.
   void Stop(Deadline deadline);
@@ -131,10 +132,18 @@ class Delegation {
   uint64_t losses() const;
 
   // Returns kBusy unless the delegation is returned.
-  Status Save(v1::SavedSession& saved);
+  Status CheckReturned();
+  void Save(v1::SavedSession& saved);
   void Restore(const v1::SavedSession& saved);
 
+  // Crashes (decision 0073). REQUIRES: RecordIn() precedes all other calls.
+  void RecordIn(RecordStore* records) { records_ = records; }
+  // Returns the number of the inode's last change if that is still queued, and otherwise 0.
+  uint64_t FindQueuedChange(InodeId inode) const;
+  uint64_t committed() const;
+
  private:
+  void RecordQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RunSender();
   // Returns nullopt when the thread is to end, or has callbacks to run.
   std::optional<v1::CommitChangesRequest> AwaitBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -161,17 +170,20 @@ class Delegation {
   Session* const session_;
   MetadataCache* const cache_;
   const SystemClock clock_;
+  RecordStore* records_ = nullptr;
 
   mutable absl::Mutex mu_;
   DelegationState state_ ABSL_GUARDED_BY(mu_);
   DelegationState::Callbacks callbacks_ ABSL_GUARDED_BY(mu_);
   uint64_t epoch_ ABSL_GUARDED_BY(mu_) = 0;  // It grows with every change of the session.
+  v1::RecordedQueue recorded_ ABSL_GUARDED_BY(mu_);
   uint64_t losses_ ABSL_GUARDED_BY(mu_) = 0;
   absl::flat_hash_set<InodeId> lost_inodes_ ABSL_GUARDED_BY(mu_);  // No call has reported these.
   absl::flat_hash_set<std::pair<SessionId, InodeId>> ever_lost_ ABSL_GUARDED_BY(mu_);
   Status batch_error_ ABSL_GUARDED_BY(mu_);  // The batch in flight last failed so.
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   std::atomic<bool> halted_ = false;  // It follows that of `state_`.
+  bool is_started_ = false;
   Thread sender_;
 };
 

@@ -29,7 +29,26 @@ EventListener::EventListener(ChannelPool* channels, LeaderChannel* leader, Sessi
       handlers_(std::move(handlers)) {}
 
 void EventListener::Start() {
-  thread_ = std::thread([this] { Run(); });
+  if (!thread_.joinable()) thread_ = std::thread([this] { Run(); });
+}
+
+void EventListener::HoldRecalls() {
+  absl::MutexLock lock(&mu_);
+  held_recalls_.emplace();
+}
+
+void EventListener::ReleaseRecalls() {
+  absl::ReleasableMutexLock lock(&mu_);
+  const auto recalls = std::exchange(held_recalls_, std::nullopt);
+  lock.Release();
+  for (const v1::Recall& recall : recalls.value_or(std::vector<v1::Recall>()))
+    handlers_.recalled(recall);
+}
+
+bool EventListener::Hold(const v1::Recall& recall) {
+  absl::MutexLock lock(&mu_);
+  if (held_recalls_) held_recalls_->push_back(recall);
+  return held_recalls_.has_value();
 }
 
 void EventListener::Stop() {
@@ -170,7 +189,7 @@ void EventListener::OnFailure(const Sent& sent, const Status& status) {
 void EventListener::DispatchEvents(const v1::ListenResponse& response) {
   for (const v1::Recall& recall : response.recalls()) {
     if (!recall.delegation()) {
-      handlers_.recalled(recall);
+      if (!Hold(recall)) handlers_.recalled(recall);
     } else {
       session_->delegation().OnRecall(InodeId(recall.inode()));
     }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <thread>
 #include <vector>
 
@@ -42,6 +43,9 @@ class EventListener {
                 MetadataCache* leases, NearFull* near_full, Handlers handlers);
   ~EventListener() { Stop(); }
 
+  // In between, the recalls of leases are only collected.
+  void HoldRecalls();
+  void ReleaseRecalls();
   void Start();
   void Stop();
   // Queues the answer to a recall. The listener's thread sends it at once.
@@ -63,6 +67,7 @@ class EventListener {
   void AddEvicted(v1::ListenRequest& request);
   void OnReply(const Sent& sent, const Result<RawReply>& reply);
   void OnFailure(const Sent& sent, const Status& status);
+  bool Hold(const v1::Recall& recall);
   void DispatchEvents(const v1::ListenResponse& response);
 
   ChannelPool* const channels_;
@@ -72,6 +77,7 @@ class EventListener {
   NearFull* const near_full_;
   const Handlers handlers_;
   absl::Mutex mu_;
+  std::optional<std::vector<v1::Recall>> held_recalls_ ABSL_GUARDED_BY(mu_);
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t serial_ ABSL_GUARDED_BY(mu_) = 0;   // It identifies the newest request.
   bool waiting_ ABSL_GUARDED_BY(mu_) = false;  // The newest request has no reply yet.

@@ -28,13 +28,14 @@ void KnownNames::Note(InodeId inode, InodeId parent, std::string_view name, Kind
   if (places_.size() >= sweep_at_) Sweep();
 }
 
-void KnownNames::NoteRename(InodeId parent, std::string_view name, InodeId new_parent,
-                            std::string_view new_name, bool exchange) {
+InodeId KnownNames::NoteRename(InodeId parent, std::string_view name, InodeId new_parent,
+                               std::string_view new_name, bool exchange) {
   absl::MutexLock lock(&mu_);
   const InodeId source = Find(parent, name);
   const InodeId target = exchange ? Find(new_parent, new_name) : InodeId();
   if (places_.contains(source)) Move(source, new_parent, new_name, places_.at(source).kind);
   if (places_.contains(target)) Move(target, parent, name, places_.at(target).kind);
+  return source;
 }
 
 void KnownNames::Move(InodeId inode, InodeId parent, std::string_view name, Kind kind) {

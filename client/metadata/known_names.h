@@ -26,8 +26,9 @@ class KnownNames {
   explicit KnownNames(size_t capacity = 1U << 15) : capacity_(capacity), sweep_at_(capacity) {}
 
   void Note(InodeId inode, InodeId parent, std::string_view name, Kind kind);
-  void NoteRename(InodeId parent, std::string_view name, InodeId new_parent,
-                  std::string_view new_name, bool exchange);
+  // Returns the inode that had the old name, or 0.
+  InodeId NoteRename(InodeId parent, std::string_view name, InodeId new_parent,
+                     std::string_view new_name, bool exchange);
 
   void NoteQueue(InodeId directory);
   // Returns whether the file was last seen in a queue, under a name that makes it a job.
@@ -51,6 +52,7 @@ class KnownNames {
 
   // No file is marked at a handover.
   void Save(v1::SavedNames& saved) const;
+  void SaveAncestry(InodeId inode, v1::SavedNames& saved) const;
   void Restore(const v1::SavedNames& saved);
 
  private:

@@ -25,7 +25,8 @@ Status ChangesWereLost() {
 }  // namespace
 
 void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error,
-                          std::optional<v1::LossMark> mark, std::vector<uint32_t> users) {
+                          std::optional<v1::LossMark> mark, std::vector<uint32_t> users,
+                          bool is_news) {
   const std::string path = names_->PathOf(file);
   bool due = false;
   {
@@ -34,7 +35,7 @@ void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error,
     if (numbers_.contains(file)) losses_.at(newest_).users = std::move(users);
     if (mark && pending_marks_.size() < capacity_)
       pending_marks_[file] = {file, newest_, *std::move(mark)};
-    if (!is_new) return;
+    if (!is_new && !is_news) return;
     AddToReport(path, cause);
     due = next_report_.files() == 1 && IsReportDue();
   }

@@ -42,10 +42,11 @@ class LossLog {
   };
 
   // Bytes of the file are lost. With `mark`, it is to be marked as incomplete (decision 0062).
-  // `users` are its owner and writer, if known.
+  // `users` are its owner and writer, if known. With `is_news` it is reported even if the next
+  // report counts the file already.
   void RecordWrite(InodeId file, LossCause cause, const Status& error,
                    std::optional<v1::LossMark> mark = std::nullopt,
-                   std::vector<uint32_t> users = {});
+                   std::vector<uint32_t> users = {}, bool is_news = false);
   std::vector<PendingMark> ListPendingMarks() const;
   void OnMarkAnswered(const PendingMark& pending, bool is_stored);
   // Queued changes of these inodes are lost. The caller logs their paths and fails their fsyncs.

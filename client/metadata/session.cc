@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "cairn/v1/metadata.pb.h"
 #include "client/delegation/delegation_state.h"
 #include "client/metadata/conversions.h"
@@ -130,7 +131,10 @@ Result<Response> Session::FetchAndSyncClock(v1::Method method, const Request& re
 
 Status Session::SendOpen(Deadline deadline) {
   v1::OpenSessionRequest request;
-  request.set_client_id(options_.client_id);
+  {
+    absl::MutexLock lock(&mu_);
+    request.set_client_id(client_id_);
+  }
   request.set_host(Printable(options_.host));
   request.set_mount_point(Printable(options_.place.mount_point));
   request.set_leases(options_.takes_leases);
@@ -361,6 +365,11 @@ bool Session::Renew() {
   if (delegation_->halted()) {
     request.add_troubles(
         "it has lost changes and rejects further changes until `cairn resume` is run");
+  } else if (halted_users_.any()) {
+    request.add_troubles(fmt::format(
+        "it lost changes in a crash, and rejects changes by these users until `cairn resume` is "
+        "run: {}",
+        absl::StrJoin(halted_users_.List(), ", ")));
   }
   const WriteDelay delay = options_.write_delay();
   request.set_is_loading(load_pacer_.is_loading());

@@ -15,6 +15,7 @@
 #include "client/cache/metadata_cache.h"
 #include "client/metadata/allowances.h"
 #include "client/metadata/connect_failures.h"
+#include "client/metadata/halted_users.h"
 #include "client/metadata/leader_channel.h"
 #include "client/metadata/load_pacer.h"
 #include "client/metadata/loss_log.h"
@@ -67,6 +68,16 @@ class Session {
   // REQUIRES: the client id is that of `saved`. Continue() follows in place of Start().
   void Restore(const v1::SavedSession& saved);
   void Continue();
+
+  // Crashes (decision 0073).
+
+  // Works like Save() at any moment, but leaves out the names.
+  void Describe(v1::SavedSession& saved);
+  // One of these two follows Restore(). The first tells the leader which files are open.
+  Status Reclaim(SessionId session, Deadline deadline);
+  // Has the session fenced, and takes a new client id.
+  void Abandon(SessionId session);
+  HaltedUsers& halted_users() { return halted_users_; }
 
   SessionId Current() const;  // Returns 0 while there is no session.
   // Returns kIoError if `session`, under which `inode` was opened, has been lost (rule L1).
@@ -177,7 +188,9 @@ class Session {
   LoadPacer load_pacer_{clock_};
   KnownNames names_;
   LossLog losses_{clock_, &names_, [this] { CheckSoon(); }};
+  HaltedUsers halted_users_;
   mutable absl::Mutex mu_;
+  std::string client_id_ ABSL_GUARDED_BY(mu_) = options_.client_id;
   SessionId current_ ABSL_GUARDED_BY(mu_);
   BootTime heard_ ABSL_GUARDED_BY(mu_){};
   std::optional<Deadline> silence_wait_ ABSL_GUARDED_BY(mu_);  // The end of the silence resets it.

@@ -1,9 +1,14 @@
 // Saves and restores the session and its parts for a handover (decision 0072).
+#include <chrono>
+#include <tuple>
 #include <utility>
 
+#include "cairn/v1/crash_state.pb.h"
 #include "client/metadata/delegation.h"
 #include "client/metadata/session.h"
 #include "client/metadata/transactions.h"
+#include "common/cluster_version.h"
+#include "common/hash.h"
 #include "rpc/handover_fields.h"
 
 namespace cairn::client {
@@ -14,24 +19,29 @@ Status Session::Save(v1::SavedSession& saved) {
   if (HasPendingCloses() || opens_.unreported() > 0) {
     return {ErrorCode::kBusy, "opens and closes are still being reported to the leader"};
   }
-  RETURN_IF_ERROR(delegation_->Save(saved));
+  RETURN_IF_ERROR(delegation_->CheckReturned());
+  Describe(saved);
+  names_.Save(*saved.mutable_names());
+  const absl::MutexLock lock(&mu_);
+  return opening_ ? Status(ErrorCode::kBusy, "the session is being opened") : OkStatus();
+}
+
+void Session::Describe(v1::SavedSession& saved) {
+  delegation_->Save(saved);
   leader_->Save(saved);
   opens_.Save(saved);
   allowances_.Save(*saved.mutable_allowances());
-  names_.Save(*saved.mutable_names());
   losses_.Save(*saved.mutable_losses());
-  saved.set_client_id(options_.client_id);
   saved.set_cluster_version(cluster_version_);
   // Background work may take some more numbers before the process is replaced.
   constexpr uint64_t kSpareNumbers = 1000;
   saved.set_next_request(numbers_.SkipTo(0) + kSpareNumbers);
   const absl::MutexLock lock(&mu_);
-  if (opening_) return {ErrorCode::kBusy, "the session is being opened"};
+  saved.set_client_id(client_id_);
   saved.set_id(current_.value);
   saved.set_cluster_id(cluster_id_);
   saved.set_heard(SaveTime(heard_));
   if (export_rule_) *saved.mutable_export_rule() = *export_rule_;
-  return OkStatus();
 }
 
 void Session::Restore(const v1::SavedSession& saved) {
@@ -60,6 +70,29 @@ void Session::Continue() {
   thread_ = std::thread([this] { RunRenewalLoop(); });
 }
 
+Status Session::Reclaim(SessionId session, Deadline deadline) {
+  if (Current() == session) RETURN_IF_ERROR(OpenAgain(deadline, session));
+  if (Current() == session) return OkStatus();
+  return {ErrorCode::kUnknownSession, "the leader has ended it"};
+}
+
+void Session::Abandon(SessionId session) {
+  constexpr Duration kCloseTime = std::chrono::seconds(5);
+  {
+    const absl::MutexLock lock(&mu_);
+    client_id_ = RandomHex(16);
+    check_soon_ = true;
+  }
+  Lost(session);
+  // An older leader would not fence it. The session then ends like that of any silent mount.
+  if (session == SessionId() || cluster_version_ < kSharedHostsClusterVersion) return;
+  v1::CloseSessionRequest request;
+  request.set_session(session.value);
+  request.set_has_crashed(true);
+  std::ignore = leader_->Fetch<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, request,
+                                                         Deadline::After(kCloseTime));
+}
+
 // ---- Its parts ----
 
 void LeaderChannel::Save(v1::SavedSession& saved) {
@@ -76,15 +109,17 @@ void LeaderChannel::Restore(const v1::SavedSession& saved) {
   if (leader && members_.Knows(*leader)) current_ = channels_->Get(*leader);
 }
 
-Status Delegation::Save(v1::SavedSession& saved) {
+Status Delegation::CheckReturned() {
   const absl::MutexLock lock(&mu_);
   FollowSession();
-  if (state_.is_active() || !state_.IsSettled()) {
-    return {ErrorCode::kBusy, "queued changes are not committed yet"};
-  }
+  if (!state_.is_active() && state_.IsSettled()) return OkStatus();
+  return {ErrorCode::kBusy, "queued changes are not committed yet"};
+}
+
+void Delegation::Save(v1::SavedSession& saved) {
+  const absl::MutexLock lock(&mu_);
   saved.set_queues_no_changes(state_.is_disabled());
   SaveInodes(lost_inodes_, saved.mutable_unreported_lost_changes());
-  return OkStatus();
 }
 
 void Delegation::Restore(const v1::SavedSession& saved) {
@@ -141,6 +176,19 @@ void KnownNames::Save(v1::SavedNames& saved) const {
     }
   }
   SaveInodes(queues_, saved.mutable_queues());
+}
+
+void KnownNames::SaveAncestry(InodeId inode, v1::SavedNames& saved) const {
+  const absl::MutexLock lock(&mu_);
+  for (auto known = places_.find(inode); known != places_.end();) {
+    const Place& place = known->second;
+    v1::SavedNames::Name& name = *saved.add_names();
+    name.set_inode(known->first.value);
+    name.set_parent(place.parent.value);
+    name.set_name(place.name);
+    name.set_kind(static_cast<uint32_t>(place.kind));
+    known = places_.find(place.parent);
+  }
 }
 
 void KnownNames::Restore(const v1::SavedNames& saved) {
@@ -224,13 +272,25 @@ Status Transactions::Save(v1::SavedLocks& saved) {
   const absl::MutexLock lock(&mu_);
   if (ending_ > 0) return {ErrorCode::kBusy, "the locks of a transaction are being released"};
   for (const auto& [owner, holdings] : owners_) {
-    v1::SavedLocks::TransactionOwner& each = *saved.add_transaction_owners();
-    each.set_owner(owner);
-    each.set_session(holdings.session.value);
-    each.set_last_job(holdings.last_job.value);
-    each.set_is_unsure(holdings.is_unsure);
+    *saved.add_transaction_owners() = Describe(owner, holdings);
   }
   return OkStatus();
+}
+
+v1::SavedLocks::TransactionOwner Transactions::Describe(uint64_t owner, const Holdings& holdings) {
+  v1::SavedLocks::TransactionOwner saved;
+  saved.set_owner(owner);
+  saved.set_session(holdings.session.value);
+  saved.set_last_job(holdings.last_job.value);
+  saved.set_is_unsure(holdings.is_unsure);
+  return saved;
+}
+
+void Transactions::Record(uint64_t owner, const Holdings* holdings) {
+  constexpr int kField = v1::CrashState::kTransactionOwnersFieldNumber;
+  if (records_ == nullptr) return;
+  holdings == nullptr ? records_->Erase(kField, owner)
+                      : records_->Put(kField, owner, Describe(owner, *holdings));
 }
 
 void Transactions::Restore(const v1::SavedLocks& saved) {
@@ -239,6 +299,7 @@ void Transactions::Restore(const v1::SavedLocks& saved) {
     owners_[each.owner()] = {.session = SessionId(each.session()),
                              .last_job = InodeId(each.last_job()),
                              .is_unsure = each.is_unsure()};
+    Record(each.owner(), &owners_[each.owner()]);
   }
 }
 

@@ -74,6 +74,7 @@ void Transactions::NoteHoldings(const v1::TransactRequest& request, bool is_unsu
   Holdings& holdings = owners_[request.owner()];
   if (!is_unsure) holdings.session = SessionId(request.id().session());
   holdings.is_unsure |= is_unsure;
+  Record(request.owner(), &holdings);
 }
 
 void Transactions::NoteTakenJob(const v1::TransactRequest& request, const std::string& reply) {
@@ -104,7 +105,7 @@ void Transactions::EndLocksAfter(Duration delay, uint64_t owner, const Holdings&
 
 // The end of the session ends the locks too.
 void Transactions::EndLocks(uint64_t owner, Holdings holdings) {
-  if (session_.Current() != holdings.session) return;
+  if (session_.Current() != holdings.session) return Record(owner, nullptr);
   if (holds_job_(holdings.last_job, holdings.waited)) {
     holdings.waited += kHeldJobRecheck;
     return EndLocksAfter(kHeldJobRecheck, owner, holdings);
@@ -115,7 +116,7 @@ void Transactions::EndLocks(uint64_t owner, Holdings holdings) {
   const Status ended = internal::StatusOf(
       leader_.Call(v1::METADATA_CLOSE, request, Deadline::After(kEndLocksTimeout)).reply);
   if (ended.code() == ErrorCode::kUnknownSession) return session_.Lost(holdings.session);
-  if (ended.ok() && !std::exchange(holdings.is_unsure, false)) return;
+  if (ended.ok() && !std::exchange(holdings.is_unsure, false)) return Record(owner, nullptr);
   EndLocksAfter(ended.ok() ? kLateTransaction : kEndLocksTimeout, owner, holdings);
 }
 

@@ -12,6 +12,7 @@
 #include "client/file_system.h"
 #include "client/metadata/session.h"
 #include "common/thread_pool.h"
+#include "rpc/record_store.h"
 
 namespace cairn::client {
 
@@ -41,6 +42,8 @@ class Transactions {
   // Returns kBusy while locks are being ended.
   Status Save(v1::SavedLocks& saved);
   void Restore(const v1::SavedLocks& saved);
+  // REQUIRES: this precedes all other calls (decision 0073).
+  void RecordIn(RecordStore* records) { records_ = records; }
 
  private:
   struct Holdings {
@@ -54,6 +57,8 @@ class Transactions {
                           Deadline deadline);
   void NoteHoldings(const v1::TransactRequest& request, bool is_unsure);
   void NoteTakenJob(const v1::TransactRequest& request, const std::string& reply);
+  static v1::SavedLocks::TransactionOwner Describe(uint64_t owner, const Holdings& holdings);
+  void Record(uint64_t owner, const Holdings* holdings);  // Null erases the record.
   void EndLocksAfter(Duration delay, uint64_t owner, const Holdings& holdings);
   void EndLocks(uint64_t owner, Holdings holdings);
 
@@ -62,6 +67,7 @@ class Transactions {
   ThreadPool& pool_;
   const Duration timeout_;
   const HoldsJob holds_job_;
+  RecordStore* records_ = nullptr;
   std::atomic<int> ending_{0};
   absl::Mutex mu_;
   absl::flat_hash_map<uint64_t, Holdings> owners_ ABSL_GUARDED_BY(mu_);

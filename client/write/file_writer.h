@@ -160,6 +160,10 @@ class FileWriter final : public ReadableFile {
   WriteErrors::Cursor ErrorCursorForNewHandle() const;
   // The writer's lock guards the cursor.
   Status TakeError(WriteErrors::Cursor& cursor);
+  WriteErrors::Cursor ReadCursor(const WriteErrors::Cursor& cursor) const {
+    const absl::MutexLock lock(&mu_);
+    return cursor;
+  }
   // The same for an error that neither cursor has seen. It advances only `shown`.
   Status ShowError(const WriteErrors::Cursor& taken, WriteErrors::Cursor& shown);
   bool HasErrorSince(WriteErrors::Cursor cursor) const;
@@ -239,6 +243,8 @@ class FileWriter final : public ReadableFile {
 
   // Returns kBusy while a write is not on disk, or a commit is due.
   Status Save(v1::SavedFile& saved) const;
+  // Works at any moment, but the map lists no contents.
+  void Describe(v1::SavedFile& saved) const;
   // REQUIRES: it has learned the entry, and has all its handles.
   void Restore(const v1::SavedFile& saved);
 

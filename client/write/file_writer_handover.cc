@@ -16,15 +16,25 @@ void SaveRight(const FileTokens::Right& right, v1::SavedFile::Right& saved) {
 
 Status FileWriter::Save(v1::SavedFile& saved) const {
   const bool has_work = IsEndingIntent() || Unsynced().HasOwnWrites();
-  const FileTokens::Rights rights = tokens().rights();
-  const absl::MutexLock lock(&mu_);
+  absl::ReleasableMutexLock lock(&mu_);
   if (has_work || !rounds_.IsClean() || commits_.paused() || intent_.ending() ||
       must_report_loss_ || references_.is_moving()) {
     return Status::Error(ErrorCode::kBusy, "writes to inode {} are not on disk yet", id());
   }
+  v1::FileMap map = contents_.map();
+  lock.Release();
+  Describe(saved);
+  *saved.mutable_entry()->mutable_file() = std::move(map);
+  return OkStatus();
+}
+
+void FileWriter::Describe(v1::SavedFile& saved) const {
+  const FileTokens::Rights rights = tokens().rights();
+  const absl::MutexLock lock(&mu_);
   v1::EntryResponse& entry = *saved.mutable_entry();
   *entry.mutable_attributes() = contents_.attributes();
-  *entry.mutable_file() = contents_.map();
+  *entry.mutable_file()->mutable_layout() = contents_.map().layout();
+  entry.mutable_file()->set_generation(contents_.map().generation());
   entry.set_directory(charges_.directory().value);
   if (rights.read.wanted) SaveRight(rights.read, *saved.mutable_read());
   if (rights.write.wanted) SaveRight(rights.write, *saved.mutable_write());
@@ -34,11 +44,10 @@ Status FileWriter::Save(v1::SavedFile& saved) const {
   saved.set_is_unlinked(references_.unlinked());
   saved.set_owes_event(references_.owes_event());
   saved.set_errors(errors_.count());
-  *saved.mutable_last_error() = SaveStatus(errors_.last());
+  if (errors_.count() > 0) *saved.mutable_last_error() = SaveStatus(errors_.last());
   saved.set_is_error_unreported(!errors_.unreported().ok());
-  *saved.mutable_last_loss() = SaveStatus(last_loss_);
+  if (!last_loss_.ok()) *saved.mutable_last_loss() = SaveStatus(last_loss_);
   saved.set_marks_with_next_commit(marks_with_next_commit_);
-  return OkStatus();
 }
 
 // The reservations are not passed on. The next write beyond the size asks for one again.

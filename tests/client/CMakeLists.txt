@@ -15,6 +15,7 @@ cairn_test(cairn_client_test
           metadata/session_test.cc lost_session_test.cc file_reopener_test.cc cache_limits_test.cc data_sets_test.cc
           metadata/allowances_test.cc unleased/peek_cache_test.cc inode_pins_test.cc
           cache/directory_scan_test.cc read/directory_readahead_test.cc read/read_order_test.cc handover_test.cc
+          crash_recovery_test.cc
   DEPS cairn_fake_cluster)
 cairn_test(cairn_client_data_test
   SOURCES ranges/range_frames_test.cc ranges/range_writer_test.cc read/file_reader_test.cc read/hole_finder_test.cc

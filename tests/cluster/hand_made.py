@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import Cluster, binaries, run, wait_until
+from harness import Cluster, binaries, is_keeper, kill_outright, run, wait_until
 
 FRAMES, GRPC = 7400, 7401
 
@@ -196,14 +196,14 @@ class HandMadeCluster(Cluster):
             process.wait(30)
         for process in mount_processes(self.directory):
             with contextlib.suppress(ProcessLookupError):
-                os.kill(process, signal.SIGKILL)
+                kill_outright(process)
 
 
 def mount_processes(directory):
     """Those that serve a mount of the cluster in `directory`."""
     for entry in pathlib.Path("/proc").iterdir():
         with contextlib.suppress(OSError):
-            if (entry / "exe").resolve().name == "cairn-fuse" and \
+            if (entry / "exe").resolve().name == "cairn-fuse" and not is_keeper(entry.name) and \
                     str(directory) in (entry / "cmdline").read_text():
                 yield int(entry.name)
 

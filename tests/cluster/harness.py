@@ -10,6 +10,7 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -54,6 +55,33 @@ def is_running(pid):
     except (FileNotFoundError, ProcessLookupError):
         return False
     return state != "Z"
+
+
+def is_keeper(pid):
+    """Whether it is the parent that restarts a mount's worker after a crash."""
+    try:
+        return pathlib.Path(f"/proc/{pid}/comm").read_text() == "cairn-keeper\n"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+def worker_of(pid):
+    """The newest child of a keeper. Any other process stands for itself."""
+    workers = run("pgrep", "-n", "-P", pid, check=False).stdout if is_keeper(pid) else ""
+    return int(workers or pid)
+
+
+def kill_outright(pid):
+    """Kills a process as the failure of its host would. A mount's keeper dies with it."""
+    parent = int(run("ps", "-o", "ppid=", "-p", pid, check=False).stdout or 0)
+    if is_keeper(parent):
+        os.kill(parent, signal.SIGKILL)
+    os.kill(pid, signal.SIGKILL)
+
+
+def crashes_in(log):
+    """A mount recovers from its own bugs too, which must not hide them."""
+    return re.findall(r"process has crashed.* signal=(?!9 ).*", log.read_text(errors="replace"))
 
 
 @contextlib.contextmanager
@@ -254,7 +282,7 @@ class Cluster:
             raise
 
     def pid(self, name):
-        return int((self.directory / "run" / f"{name}.pid").read_text().split()[0])
+        return worker_of(int((self.directory / "run" / f"{name}.pid").read_text().split()[0]))
 
     def server_names(self):
         return sorted(path.stem for path in (self.directory / "run").glob("*.pid")
@@ -282,6 +310,8 @@ def cluster(**shape):
     made = Cluster(root, **shape)
     try:
         yield made.up()
+        for log in (made.directory / "log").glob("client*.log"):
+            assert not crashes_in(log), crashes_in(log)
     except BaseException:
         for log in made.logs():
             print(log, file=sys.stderr)

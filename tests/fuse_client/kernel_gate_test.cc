@@ -26,7 +26,7 @@ class KernelGateTest : public ::testing::Test {
   void Send(char request) { EXPECT_EQ(::write(kernel_.get(), &request, 1), 1); }
   char Read() {
     char request = 0;
-    EXPECT_EQ(gate_.Read(requests_.get(), &request, 1), 1);
+    EXPECT_EQ(gate_.Read([&] { return ::read(requests_.get(), &request, 1); }), 1);
     return request;
   }
   bool AwaitStoppedReaders() {

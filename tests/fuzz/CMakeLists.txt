@@ -61,7 +61,8 @@ cairn_decoders(user_decoders
   fuse_client/call_operations.cc fuse_client/deletion_tracker.cc fuse_client/descriptor_calls.cc
   fuse_client/ioctl_operations.cc fuse_client/mount_options.cc fuse_client/write_scopes.cc
   fuse_client/earlier_outputs.cc fuse_client/process_lineages.cc fuse_client/write_scopes_reads.cc
-  metaserver/metaserver_config.cc
+  rpc/record_store.cc fuse_client/interrupted_requests.cc fuse_client/request_slots.cc
+  fuse_client/write_scopes_handover.cc metaserver/metaserver_config.cc
   metaserver/machine/transactions/request_check.cc namespace/names.cc)
 
 # A test of so many inputs, the same ones each time, which take a few seconds in all. An input that takes 2 s, or for
@@ -83,6 +84,7 @@ cairn_fuzzer(chunk_request 50000)
 cairn_fuzzer(chunk_rows 50000)
 cairn_fuzzer(config 5000)
 cairn_fuzzer(copy_state 5000)
+cairn_fuzzer(crash_state 10000)
 cairn_fuzzer(duration 20000)
 cairn_fuzzer(frame 10000)
 cairn_fuzzer(heartbeat 30000)

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "cairn/v1/crash_state.pb.h"
 #include "chunkserver/replication/core/chunk_manifest.h"
 #include "chunkserver/store/chunk_format.h"
 #include "common/data_directory.h"
@@ -12,6 +13,7 @@
 #include "raft/storage/log_facts.h"
 #include "raft/storage/log_format.h"
 #include "raft/storage/snapshot_format.h"
+#include "rpc/record_store.h"
 #include "tests/common/forgetful_files.h"
 #include "tests/fuzz/seeds.h"
 
@@ -128,10 +130,24 @@ std::string ManifestSeed(uint32_t blocks) {
   return "\x01" + bytes.substr(0, bytes.find_last_not_of('\0') + 1);
 }
 
+std::string CrashRecords() {
+  const auto records = RecordStore::Create().value();
+  v1::RecordedDescriptor descriptor;
+  descriptor.set_handle(1);
+  records->Put(v1::CrashState::kDescriptorsFieldNumber, 1, descriptor);
+  std::ranges::fill(records->AddInPlace(v1::CrashState::kRequestSlotsFieldNumber, 90),
+                    std::byte{1});
+  std::string bytes(256, '\0');
+  CAIRN_CHECK(::pread(records->descriptor(), bytes.data(), bytes.size(), 0) > 0);
+  constexpr size_t kRest = 192;  // The header of the unused rest has its true size.
+  return bytes.replace(kRest, std::string::npos, 64, '\0');
+}
+
 }  // namespace
 
 Seeds DiskSeeds() {
   return {
+      {"crash_state", {CrashRecords()}},
       {"leveldb_log", LevelDbLogs()},
       {"log_segment", {Segment(false), Segment(true)}},
       {"log_facts", {Facts(""), Facts(Encode(kThree))}},

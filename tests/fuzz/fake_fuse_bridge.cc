@@ -1,12 +1,18 @@
 #include "tests/fuzz/fake_fuse_bridge.h"
 
 #include "fuse_client/command_caller.h"
+#include "fuse_client/crashed_mount.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/mount_end.h"
 #include "fuse_client/open_handle.h"
 
 void* fuse_req_userdata(fuse_req_t request) {
   return &request->mount;
+}
+
+const fuse_ctx* fuse_req_ctx(fuse_req_t /*request*/) {
+  static const fuse_ctx context{};
+  return &context;
 }
 
 int fuse_req_interrupted(fuse_req_t /*request*/) {
@@ -38,6 +44,8 @@ namespace {
 const fuse_req* current_request = nullptr;
 
 }  // namespace
+
+void RecordDirectory(MountContext& /*mount*/, uint64_t /*handle*/, uint64_t /*request*/) {}
 
 void SendIoctl(fuse_req& request, InodeId inode, unsigned command, std::string_view input) {
   fuse_lowlevel_ops operations{};

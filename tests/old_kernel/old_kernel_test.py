@@ -31,6 +31,8 @@ def suite(seed):
         "tests/cluster/caching/cold_reads_test.py",
         "tests/cluster/caching/moved_directories_test.py",
         "tests/cluster/caching/replaced_paths_test.py",
+        "tests/cluster/mounts/mount_crash_test.py",
+        "tests/cluster/mounts/mount_upgrade_test.py",
         f"{SMALL} tests/coherence/coherence_test.py --seed {seed} --seconds 90",
         f"{SMALL} tests/coherence/model_test.py --seed {seed} --seconds 90",
         f"{SMALL} tests/coherence/one_file_test.py --seed {seed} --seconds 60",

@@ -8,7 +8,7 @@ import re
 import sys
 
 from chunk_files import chunk_files, orphaned_bytes
-from harness import run
+from harness import run, worker_of
 from store_rows import stored_keys
 from team_cluster import TeamCluster
 
@@ -37,7 +37,8 @@ def measure_process(pid: int) -> collections.Counter[str]:
             if not target.endswith(".ldb"):  # LevelDB keeps its tables open. A deleted one counts.
                 usage["sockets" if target.startswith("socket:") else "other descriptors"] += 1
     status = pathlib.Path(f"/proc/{pid}/status").read_text()
-    usage["MiB of memory"] = sum(map(int, re.findall(r"(?:RssAnon|VmSwap):\s*(\d+)", status))) >> 10
+    sizes = re.findall(r"(?:RssAnon|RssShmem|VmSwap):\s*(\d+)", status)
+    usage["MiB of memory"] = sum(map(int, sizes)) >> 10
     return usage
 
 
@@ -54,7 +55,7 @@ class Footprint:
     def __init__(self, cluster: TeamCluster) -> None:
         self.usage: dict[str, collections.Counter[str]] = {}
         for name, process in cluster.processes.items():
-            role, usage = name.rstrip("0123456789"), measure_process(process.pid)
+            role, usage = name.rstrip("0123456789"), measure_process(worker_of(process.pid))
             if role == "meta":
                 usage["MiB of memory"] -= read_cache_mib(process.pid)
             if disk := cluster.disks().get(name):

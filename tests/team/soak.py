@@ -41,6 +41,8 @@ class Soak:
         for _ in range(shifts):
             began = time.monotonic()
             self._work_shift(seconds / shifts)
+            with self._checking("mounts"):
+                self._cluster.check_no_crash()
             self._audit()
             self._check_lost_writes(since=began - LOSS_IS_FOUND_SECONDS)
             if self._report.failures and not keeps_going:

@@ -10,7 +10,7 @@ import signal
 import subprocess
 from typing import Any
 
-from harness import binaries, run, wait_until
+from harness import binaries, crashes_in, kill_outright, run, wait_until, worker_of
 from hosts import Hosts
 from machines import Disk, ServerHost
 
@@ -134,7 +134,8 @@ class TeamCluster:
 
     def stop(self, name: str, how: signal.Signals = signal.SIGTERM) -> None:
         self.check_running()
-        self.processes[name].send_signal(how)
+        worker = worker_of(self.processes[name].pid)
+        kill_outright(worker) if how == signal.SIGKILL else self.processes[name].send_signal(how)
         self.await_exit(name, -how if how == signal.SIGKILL else 0)
 
     def await_exit(self, name: str, expected: int) -> None:
@@ -144,6 +145,11 @@ class TeamCluster:
     def check_running(self) -> None:
         for name, process in self.processes.items():
             assert process.poll() is None, f"{name} has exited with {process.returncode}"
+
+    def check_no_crash(self) -> None:
+        for mount in MOUNTS:
+            crashes = crashes_in(self.logs / f"{mount.name}.log")
+            assert not crashes, f"{mount.name}: {crashes[0]}"
 
     def unmount(self) -> None:
         for mount in MOUNTS:

@@ -141,6 +141,13 @@ void HandleRenewSession(const HandlerParts& parts, const RenewSessionCall& call)
 void HandleCloseSession(
     const HandlerParts& parts,
     const PendingRequest<v1::CloseSessionRequest, v1::CloseSessionResponse>& call) {
+  if (call.request().has_crashed()) {
+    return parts.keeper.ShutOut(call.session(), [call](const Status& status) {
+      if (!status.ok()) return call.Fail(status);
+      LOG_WARN("session of a crashed mount closed session={}", call.session());
+      call.Reply({});
+    });
+  }
   v1::Command command;
   command.mutable_close_session()->set_session(call.session().value);
   parts.proposer.Propose(std::move(command), [&parts, call](const auto& outcome) {

@@ -23,11 +23,12 @@ constexpr size_t kMaxBytesOfLossPaths = 2048;
 constexpr size_t kMaxReportingSessions = 4096;
 constexpr Duration kUserReportInterval = std::chrono::minutes(1);
 
-constexpr std::array<std::pair<v1::MountLoss::Cause, std::string_view>, 5> kLossCauses{{
+constexpr std::array<std::pair<v1::MountLoss::Cause, std::string_view>, 6> kLossCauses{{
     {v1::MountLoss::CAUSE_NO_SPACE, "a disk was full"},
     {v1::MountLoss::CAUSE_SESSION_LOST, "it lost its session"},
     {v1::MountLoss::CAUSE_POWER_LOST, "all copies lost power before a sync"},
     {v1::MountLoss::CAUSE_UNMOUNTED, "it was unmounted while servers were unreachable"},
+    {v1::MountLoss::CAUSE_CRASHED, "its process crashed"},
     {v1::MountLoss::CAUSE_REFUSED, "a server refused them"},
 }};
 

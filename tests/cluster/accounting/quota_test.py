@@ -6,14 +6,13 @@ import json
 import mmap
 import os
 import re
-import signal
 import subprocess
 import sys
 import time
 
 from accounting.books_test import CAIRN, SMALL, USER, assert_fails, cairn
 from caching.delegation_test import assert_same_outcomes
-from harness import SOURCE, cluster, main, run, scaled, wait_until
+from harness import SOURCE, cluster, kill_outright, main, run, scaled, wait_until
 from http_pages import get, get_json, metrics, origins
 from name_cases import mount_as_user
 from quota_race import PIECE, race
@@ -311,8 +310,8 @@ def what_a_dead_mount_held_comes_back():
         with open(c.mounts[1] / "q/first", "wb", buffering=0) as file:
             file.write(BLOCK)
             os.fsync(file.fileno())
-        holder = int(run("pgrep", "-f", f"cairn-fuse.* {c.mounts[1]}( |$)").stdout)
-        os.kill(holder, signal.SIGKILL)
+        holder = int(run("pgrep", "-nf", f"cairn-fuse.* {c.mounts[1]}( |$)").stdout)
+        kill_outright(holder)
         began = time.monotonic()
         assert fill(place / "f") == 16 * PIECE - 4096
         print(f"     the last half of the quota came after {time.monotonic() - began:.0f} s")

@@ -11,7 +11,7 @@ import subprocess
 import time
 
 from hand_made import mount_processes
-from harness import binaries, cluster, main, run, scaled, stopped, wait_until
+from harness import binaries, cluster, kill_outright, main, run, scaled, stopped, wait_until
 from http_pages import free_port, metrics, total
 
 SMALL = {"meta": 1, "chunkservers": 1, "copies": 1}
@@ -256,7 +256,7 @@ def a_revoked_name_is_not_used_while_its_expiry_is_blocked():
 
 def a_killed_mount_exits_although_an_expiry_is_blocked():
     with blocked_expiry() as (path, mount, holder):
-        os.kill(mount, signal.SIGKILL)
+        kill_outright(mount)
         try:
             wait_until(lambda: not threads_of(mount), 20, "the mount to exit")
         finally:

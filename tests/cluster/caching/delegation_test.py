@@ -9,7 +9,7 @@ import subprocess
 import tarfile
 import time
 
-from harness import cluster, main, run, wait_until
+from harness import cluster, is_keeper, kill_outright, main, run, wait_until
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
 SMALL_BYTES = 4096
@@ -76,7 +76,7 @@ def a_mount_that_is_killed_in_an_untar_leaves_a_prefix_and_no_garbage():
     with cluster(mounts=2) as c:
         members = make_archive(c.root / "tree.tar", 2000)
         tar = start_untar(c, members)
-        os.kill(c.pid("client1"), signal.SIGKILL)
+        kill_outright(c.pid("client1"))
         tar.communicate(timeout=60)
         left = assert_prefix(c.mounts[1], members)
         print(f"     {left} of {len(members)} names are left; tar had told {len(members) // 2}")
@@ -98,7 +98,7 @@ def nothing_fsynced_is_missing_when_the_mount_and_all_metaservers_are_killed():
                       if len(members[name] or b"") > SMALL_BYTES)
         fsync(c.mount / synced)
         for name in ("meta1", "meta2", "meta3", "client1"):
-            os.kill(c.pid(name), signal.SIGKILL)
+            kill_outright(c.pid(name))
         tar.communicate(timeout=60)
         for number in (1, 2, 3):
             c.start("meta", number)
@@ -127,13 +127,14 @@ def names_survive_a_kill(c, point, process, patience):
     for number in range(50):
         (made / str(number)).mkdir()
     time.sleep(patience)  # This is the promise under test.
-    os.kill(process, signal.SIGKILL)
+    kill_outright(process)
     run("umount", "-l", point)
     assert len(os.listdir(c.mount / made.name)) == 50
 
 
 def process_of(point):
     found = run("pgrep", "-f", f"cairn-fuse.* {point}( |$)").stdout.split()
+    found = [pid for pid in found if not is_keeper(pid)]
     assert len(found) == 1, found
     return int(found[0])
 

@@ -3,14 +3,13 @@
 import contextlib
 import json
 import os
-import signal
 import subprocess
 import sys
 import tempfile
 import time
 
 from coordination.locker import Locker
-from harness import cluster, main, wait_until
+from harness import cluster, kill_outright, main, wait_until
 
 SESSION_LIFE = 30
 
@@ -162,7 +161,7 @@ def locks_are_kept_when_the_leader_dies():
         assert other.waits()
         for name in [name for name in c.server_names() if name.startswith("meta")]:
             with contextlib.suppress(ProcessLookupError):
-                os.kill(c.pid(name), signal.SIGKILL)
+                kill_outright(c.pid(name))
         other.interrupt()
         assert other.end(10) == "EINTR"
         c.up()
@@ -175,7 +174,7 @@ def a_dead_mounts_locks_pass_on():
         assert holder.ask("flock ex") == "ok"
         waiting.begin("flock ex!")
         assert waiting.waits()
-        os.kill(c.pid("client1"), signal.SIGKILL)
+        kill_outright(c.pid("client1"))
         assert waiting.waits(5), "a lock passed on before its holder was shut out"
         assert waiting.end(SESSION_LIFE + 10) == "ok"
         assert "SESSION_SHUT_OUT" in c.cairn("events").stdout

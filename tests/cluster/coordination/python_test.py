@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 
 from coordination.transaction_test import started
-from harness import SOURCE, binaries, cluster, is_running, main, run, wait_until
+from harness import SOURCE, binaries, cluster, is_running, kill_outright, main, run, wait_until
 from metaservers import members
 from python_module import cairn, running_python
 
@@ -104,7 +104,7 @@ def what_is_published_outlasts_the_mount_that_has_written_it():
         with contextlib.suppress(OSError), open(there / "stage" / name[-1], "wb", 0) as part:
             part.write(LARGE)
             publish()
-            os.kill(mount, signal.SIGKILL)
+            kill_outright(mount)
         wait_until(lambda: not is_running(mount), 10, "the mount to end")
         c.start("client", 2)
         assert (here / name).read_bytes() == LARGE, name

@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import time
 
-from harness import binaries, cluster, main, mount_image, run, scaled, wait_until
+from harness import binaries, cluster, kill_outright, main, mount_image, run, scaled, wait_until
 from mirrors.trees import (ADA, BEN, MIB, assert_equal, cairn, change_randomly, fails,
                            make_awkward_tree, overwrite_unnoticed, result_of)
 
@@ -378,7 +378,7 @@ def a_copy_ends_when_its_mount_dies_and_then_resumes():
             (source / str(number)).write_bytes(os.urandom(50_000))
         with copying(source, c.mount / "copy", "--limit", "2M") as process:
             wait_until((c.mount / "copy/150").exists, 60, "some files")
-            os.kill(c.pid("client1"), signal.SIGKILL)
+            kill_outright(c.pid("client1"))
             assert process.wait(60) != 0
             assert len(process.stderr.read().splitlines()) < 40
         wait_until(lambda: cairn("copy", source, c.mounts[1] / "copy", check=False).returncode != 6,

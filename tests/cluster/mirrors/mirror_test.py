@@ -11,7 +11,7 @@ import sqlite3
 import subprocess
 import time
 
-from harness import binaries, cluster, main, run, scaled, wait_until
+from harness import binaries, cluster, kill_outright, main, run, scaled, wait_until
 from http_pages import free_port, metrics, origins, total
 from mirrors.copy_test import SMALL, mounted
 from mirrors.trees import (ADA, BEN, KIB, MIB, assert_described, assert_equal, cairn,
@@ -130,7 +130,7 @@ def random_changes_arrive_although_the_copier_is_killed():
 
 def random_changes_arrive_although_mounts_and_leaders_are_killed():
     def kill_mount(site):
-        os.kill(site.pid("client1"), signal.SIGKILL)
+        kill_outright(site.pid("client1"))
         run("umount", "-l", site.mount)
         for session in site.status()["sessions"]:
             site.cairn("session", "evict", session["session"], check=False)

@@ -4,7 +4,7 @@ import json
 import os
 import signal
 
-from harness import main, wait_until
+from harness import kill_outright, main, wait_until
 from users.shared_host import ADA, BEN, refusal_of, script_as, shared_host, started_as
 
 
@@ -54,7 +54,7 @@ def a_mount_is_diagnosed_without_servers_and_when_it_is_stuck():
         try:
             assert first_finding(c) == "MOUNT_HUNG"
         finally:
-            os.kill(c.pid("client1"), signal.SIGKILL)
+            kill_outright(c.pid("client1"))
         assert first_finding(c) == "MOUNT_DEAD"
 
 

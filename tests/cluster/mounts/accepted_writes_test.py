@@ -12,7 +12,7 @@ import sys
 import time
 
 from hand_made import mount_processes
-from harness import binaries, cluster, is_running, main, run, wait_until
+from harness import binaries, cluster, is_running, kill_outright, main, run, wait_until
 from http_pages import get, origins
 from mounts.mount_kinds_test import point_of
 from recovery.power_cut_test import booted_machine
@@ -33,7 +33,7 @@ def extra_mount(c, options, *wrapper):
         yield point, pid
     finally:
         if is_running(pid):
-            os.kill(pid, signal.SIGKILL)
+            kill_outright(pid)
         run("umount", "-l", point, check=False)
 
 
@@ -106,7 +106,9 @@ def a_signal_and_cairn_sync_write_mapped_pages():
                     program.stdout.readline()
                     if last_word == signal.SIGKILL:
                         run(CAIRN, "sync", point)
-                    os.kill(pid, last_word)
+                        kill_outright(pid)
+                    else:
+                        os.kill(pid, last_word)
                     wait_until(lambda: not is_running(pid), 60, "the mount to end")
             assert (c.mount / name).read_bytes() == b"data" + DATA[4:], name
 
@@ -260,7 +262,7 @@ def squashing_lets_no_other_user_resume_a_mount():
 
 def a_dead_mount_is_unmounted_with_a_warning():
     with cluster(**SMALL) as c, extra_mount(c, "rw") as (point, pid):
-        os.kill(pid, signal.SIGKILL)
+        kill_outright(pid)
         wait_until(lambda: not is_running(pid), 10, "the mount process to die")
         assert "cannot query the mount" in run(CAIRN, "umount", point).stderr
         assert not is_mounted(point)
@@ -274,7 +276,7 @@ def a_mount_with_the_client_id_of_a_crashed_one_does_not_resume_its_session():
             fcntl.flock(file, fcntl.LOCK_EX)
             os.fsync(file)
             os.write(file, DATA)
-            os.kill(pid, signal.SIGKILL)
+            kill_outright(pid)
             wait_until(lambda: not is_running(pid), 10, "the mount process to die")
             with contextlib.suppress(OSError):
                 os.close(file)

@@ -8,7 +8,7 @@ import sys
 import time
 
 from caching.cached_names_test import threads_of
-from harness import cluster, is_running, main, run, stopped, wait_until
+from harness import cluster, is_running, kill_outright, main, run, stopped, wait_until
 from mounts.mount_test import source, tls_options
 
 CLOSE = "import os, sys; f = os.open(sys.argv[1], os.O_WRONLY); print(flush=True); input(); " \
@@ -127,7 +127,7 @@ def a_killed_mount_exits_although_it_waits_for_a_page_of_an_appender():
             with stopped(c.pid("client2")):  # If it has the lease, our append keeps its page.
                 blocked = is_blocked() and is_blocked()
                 if blocked:
-                    os.kill(pid, signal.SIGKILL)
+                    kill_outright(pid)
                 return blocked
 
         try:

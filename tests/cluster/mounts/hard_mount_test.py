@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from hand_made import hand_made_cluster
-from harness import cluster, is_running, main, run, wait_until
+from harness import cluster, is_running, kill_outright, main, run, wait_until
 from hosts import Hosts
 from mounts.accepted_writes_test import extra_mount, is_mounted, loss_events, lost_paths
 
@@ -162,7 +162,7 @@ def the_session_of_a_crashed_mount_ends_once_it_is_mounted_again():
 
     with cluster(**SHAPE) as c:
         with extra_mount(c, HARD) as (point, pid):
-            os.kill(pid, signal.SIGKILL)
+            kill_outright(pid)
         with extra_mount(c, HARD):
             assert sessions() == 2
             wait_until(lambda: sessions() == 1, 90, "the old session to end")

@@ -7,7 +7,7 @@ import stat
 import subprocess
 
 from hand_made import mount_processes
-from harness import binaries, cluster, is_running, main, run, wait_until
+from harness import binaries, cluster, is_running, kill_outright, main, run, wait_until
 from mounts.mount_test import source, tls_options
 
 SMALL = {"chunkservers": 1, "copies": 1}
@@ -142,7 +142,7 @@ def a_dead_mount_is_taken_over():
             before = set(mount_processes(c.directory))
             mount(c, source(c), point, tls_options(c))
             [pid] = set(mount_processes(c.directory)) - before
-            os.kill(pid, signal.SIGKILL)
+            kill_outright(pid)
             # A process is a zombie while its last threads still end.
             wait_until(lambda pid=pid: not is_running(pid) and
                        error_of(os.statvfs, point) == errno.ENOTCONN, 10, "the mount to be dead")

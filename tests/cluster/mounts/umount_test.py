@@ -2,12 +2,11 @@
 
 import contextlib
 import os
-import signal
 import subprocess
 import time
 
 from hand_made import mount_processes
-from harness import binaries, cluster, is_running, main, run, wait_until
+from harness import binaries, cluster, is_running, kill_outright, main, run, wait_until
 from mounts.mount_kinds_test import SMALL, mount, point_of, with_mount_helper
 from mounts.mount_test import source, tls_options
 
@@ -61,7 +60,7 @@ def a_mount_that_others_keep_is_written_back_and_goes_on():
             mount(c, source(c), point, tls_options(c))
             assert run(CAIRN, "umount", point).stderr == ""
             assert is_running(server)
-            os.kill(server, signal.SIGKILL)
+            kill_outright(server)
             wait_until(lambda: not is_running(server), 10, "the mount process to die")
         assert (c.mount / "file").read_bytes() == data
 

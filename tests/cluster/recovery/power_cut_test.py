@@ -18,7 +18,8 @@ import time
 import uuid
 
 from durable_writers import Appender, Overwriter, PostgresWriter, Sqlite, SqliteWithWal
-from harness import Cluster, binaries, is_running, main, mount_image, run, scaled, wait_until
+from harness import (Cluster, binaries, is_running, kill_outright, main, mount_image, run, scaled,
+                     wait_until)
 from storage.full_test import assert_undamaged
 
 SEED = int(os.environ.get("CAIRN_SEED", random.randrange(1 << 30)))
@@ -66,7 +67,7 @@ class Machine:
         for pid in pids:
             # A server may exit on the disk error before it has stopped.
             with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
+                kill_outright(pid)
         for writer in writers:
             writer.await_end()
         wait_until(lambda: not any(map(is_running, pids)), 60, "the servers to end")

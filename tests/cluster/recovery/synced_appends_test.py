@@ -6,12 +6,11 @@ import itertools
 import json
 import os
 import re
-import signal
 import subprocess
 import sys
 
 from hand_made import hand_made_cluster, mount_processes
-from harness import binaries, cluster, is_running, main, run, wait_until
+from harness import binaries, cluster, is_running, kill_outright, main, run, wait_until
 from mounts.lost_session_test import asleep, evict, silent_until_its_session_ends
 from recovery.backup_test import log_of, mount_again
 from recovery.rebuild_test import kill_metaservers, place, rebuild, start_empty
@@ -89,7 +88,7 @@ def mount_leader_and_primary_die_in_any_order():
                 for position, kind in enumerate(order):
                     if position <= order.index("client"):
                         logs.append(100, 4096, 9000, 17)
-                    os.kill(c.pid(f"{kind}{victims[kind]}"), signal.SIGKILL)
+                    kill_outright(c.pid(f"{kind}{victims[kind]}"))
                 logs.check(c.mounts[1])
             c.up()
             logs.check(c.mount)
@@ -109,7 +108,7 @@ def snapshots_and_the_trash_have_them():
             logs.check(other / ".snapshots/living")
             (c.mount / logs.names[1]).unlink()
             logs.append(100, 5000, 3)
-            os.kill(c.pid("client1"), signal.SIGKILL)
+            kill_outright(c.pid("client1"))
         evict(c, c.mount)
         wait_until(lambda: try_snapshot(other, "dead"), 60, "the first possible snapshot")
         assert (other / ".snapshots/dead" / logs.names[0]).read_bytes() == logs.contents
@@ -149,7 +148,7 @@ def the_shorter_file_is_never_shown_while_its_chunkservers_are_down():
         with contextlib.closing(Logs(c.mount / "logs")) as logs:
             logs.append(100, 5000)
             for name in ("client1", "chunk1", "chunk2", "chunk3"):
-                os.kill(c.pid(name), signal.SIGKILL)
+                kill_outright(c.pid(name))
         assert os.listdir(other / "logs") == ["0"]
         (other / "logs/beside").write_text("the directory is usable")
         assert run("timeout", 5, "stat", other / logs.names[0], check=False).returncode == 124
@@ -164,7 +163,7 @@ def a_file_of_unknown_size_does_not_block_its_directory():
         with contextlib.closing(Logs(c.mount / "logs", 3)) as logs:
             logs.append(100, 5000)
             for name in ("client1", "chunk1", "chunk2", "chunk3"):
-                os.kill(c.pid(name), signal.SIGKILL)
+                kill_outright(c.pid(name))
         assert len(os.listdir(other)) == 3
         waiting = subprocess.Popen(["stat", "-c%s", other / "0"], stdout=subprocess.PIPE)
         run("timeout", 30, "sh", "-ec", "unlink 1; mv 2 moved; echo text > new; mv moved 2",
@@ -189,7 +188,7 @@ def a_file_whose_last_chunk_is_lost_is_marked_incomplete(is_removed=False):
             servers = members_of(c, c.mount / logs.names[0])
             logs.append(100, 5000)
             for name in ("client1", *(f"chunk{numbers[server]}" for server in servers)):
-                os.kill(c.pid(name), signal.SIGKILL)
+                kill_outright(c.pid(name))
         if is_removed:
             (c.mounts[1] / logs.names[0]).unlink()
 
@@ -223,7 +222,7 @@ def a_rebuild_recovers_them():
             leader = c.leader()
             mount, = mount_processes(c.directory)
             logs.append(100, 9000, 17)
-            os.kill(mount, signal.SIGKILL)
+            kill_outright(mount)
             kill_metaservers(c)
         wait_until(lambda: not is_running(mount), 30, "the mount to end")
         run("umount", "-l", c.mount)

@@ -8,7 +8,6 @@ import contextlib
 import itertools
 import os
 import shutil
-import signal
 import sqlite3
 import threading
 import time
@@ -16,7 +15,7 @@ import time
 from accounting.books_test import CAIRN
 from durable_writers import Postgres, PostgresWriter, Sqlite, SqliteWithWal, _assert_balanced
 from hand_made import mount_processes
-from harness import cluster, main, run, scaled, wait_until
+from harness import cluster, kill_outright, main, run, scaled, wait_until
 from metaservers import wait_whole
 from snapshots.snapshot_test import BLOCK, listed, seeded, snapshot, take
 
@@ -179,7 +178,7 @@ def kill_and_start(c, generator, victim):
     """A killed mount comes back only with the next round."""
     time.sleep(generator.random())
     if victim == "mount":
-        os.kill(next(mount_processes(c.mounts[2])), signal.SIGKILL)
+        kill_outright(next(mount_processes(c.mounts[2])))
         return
     number = c.leader() if victim == "meta" else generator.randint(1, 3)
     c.kill(victim, number)

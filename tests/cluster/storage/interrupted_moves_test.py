@@ -5,12 +5,11 @@ import contextlib
 import json
 import os
 import re
-import signal
 import threading
 
 from files.layout_test import MIB, where, write
 from hand_made import hand_made_cluster, mount_processes
-from harness import binaries, main, run, scaled, sha256, wait_until
+from harness import binaries, kill_outright, main, run, scaled, sha256, wait_until
 from recovery import backup_test
 from storage.erasure_coding_test import (apply, assert_digests, coded_directory, is_coded, user,
                                          write_odd_files)
@@ -120,7 +119,7 @@ def go_on_and_kill_everything(c, move):
                    "chunks to be on their way", backs_off=False)
     c.kill_all_servers()
     for pid in mount_processes(c.directory):
-        os.kill(pid, signal.SIGKILL)
+        kill_outright(pid)
     move.assert_is_midway()
 
 

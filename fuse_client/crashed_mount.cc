@@ -1,0 +1,71 @@
+#include "fuse_client/crashed_mount.h"
+
+#include <fcntl.h>
+
+#include <deque>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "fuse_client/directory_stream.h"
+#include "fuse_client/kernel_link.h"
+#include "fuse_client/open_handle.h"
+
+namespace cairn::fuse {
+namespace {
+
+// An alias is never forgotten after a crash, because its references are not recorded.
+constexpr uint64_t kReferencesOfRecoveredAlias = uint64_t{1} << 62;
+
+}  // namespace
+
+void RestoreCrashedMount(const CrashedMount& crashed, const std::vector<OpenFilePtr>& files,
+                         MountContext& mount) {
+  const v1::CrashState& state = crashed.state;
+  auto file = files.begin();
+  for (const v1::RecordedDescriptor& each : state.descriptors()) {
+    const bool is_writable = (each.saved().flags() & O_ACCMODE) != O_RDONLY;
+    const WriteScopes::Moment opened{0, 0, each.file().entry().attributes().is_incomplete()};
+    mount.files.RecordOpen(each.handle(), *file, 0);
+    mount.open_files.Restore(each.handle(), std::make_shared<Handle>(*file++, is_writable, opened));
+  }
+  std::set<uint64_t> owners;
+  for (const v1::RecordedDirectory& each : state.directories()) {
+    const auto stream = std::make_shared<DirectoryStream>(each.directory());
+    stream->calls().is_broken = each.is_within_call();
+    owners.insert(stream->calls().owner());
+    mount.open_directories.Restore(each.directory().handle(), stream);
+    RecordDirectory(mount, each.directory().handle());
+  }
+  for (const v1::SavedLocks::TransactionOwner& each : state.transaction_owners()) {
+    if (!owners.contains(each.owner())) mount.files.EndTransactions(each.owner());
+  }
+  v1::SavedDirectoryNodes nodes;
+  for (const v1::SavedDirectoryNodes::Node& alias : state.aliases()) {
+    *nodes.add_nodes() = alias;
+    nodes.mutable_nodes()->rbegin()->set_references(kReferencesOfRecoveredAlias);
+  }
+  mount.link->nodes().Restore(nodes);
+  v1::SavedScopes scopes;
+  *scopes.mutable_scopes() = state.scopes();
+  mount.scopes.Restore(scopes);
+  std::deque<InheritedRequest> requests(crashed.repeated.begin(), crashed.repeated.end());
+  requests.push_front({state.connection().init_request()});
+  mount.link->Replay(std::move(requests));
+}
+
+void RecordDirectory(MountContext& mount, uint64_t handle, uint64_t request) {
+  const std::shared_ptr<DirectoryStream> stream = mount.open_directories.Find(handle);
+  if (mount.records == nullptr || stream == nullptr) return;
+  v1::RecordedDirectory record;
+  record.set_request(request);
+  record.mutable_directory()->set_handle(handle);
+  stream->Record(record, *mount.records);
+}
+
+void EraseDirectoryRecord(MountContext& mount, uint64_t handle) {
+  const std::shared_ptr<DirectoryStream> stream = mount.open_directories.Find(handle);
+  if (mount.records != nullptr && stream != nullptr) stream->EraseRecord(handle, *mount.records);
+}
+
+}  // namespace cairn::fuse

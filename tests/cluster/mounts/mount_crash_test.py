@@ -1,0 +1,344 @@
+"""A mount comes back by itself after its process has crashed (decision 0073)."""
+
+import contextlib
+import json
+import os
+import pathlib
+import random
+import re
+import signal
+import subprocess
+import sys
+import time
+
+from harness import binaries, cluster, is_running, main, run, scaled, wait_until, worker_of
+from mounts.accepted_writes_test import extra_mount, lost_paths
+from mounts.mount_upgrade_test import cairn, is_locked, locks, program, sessions, upgrade
+
+ADA, BEN, CLEO = 54321, 54322, 54323
+# These two print what has happened at the end of their input.
+READER = """
+import errno, json, mmap, os, select, sys
+os.chdir(sys.argv[1])
+expected = open("data", "rb").read()
+kept = os.open("data", os.O_RDONLY)
+pages = mmap.mmap(kept, 0, prot=mmap.PROT_READ)
+names, errors = sorted(os.listdir()), []
+print(flush=True)
+while not select.select([sys.stdin], [], [], 0)[0]:
+    try:
+        os.posix_fadvise(kept, 0, 0, os.POSIX_FADV_DONTNEED)
+        assert os.pread(kept, len(expected), 0) == pages[:] == open("data", "rb").read() == expected
+        assert sorted(os.listdir()) == names and os.getcwd() == sys.argv[1]
+    except OSError as error:
+        errors.append(errno.errorcode[error.errno])
+print(json.dumps(errors))
+"""
+WRITER = """
+import errno, itertools, json, os, random, select, subprocess, sys
+os.chdir(sys.argv[1])
+rng, written, synced, errors = random.Random(sys.argv[1]), {}, {}, []
+print(flush=True)
+for name in map(str, itertools.count()):
+    if select.select([sys.stdin], [], [], 0.01)[0]:
+        break
+    try:
+        with open(name, "ab", buffering=0) as file:
+            written[name] = synced[name] = 0
+            for number in range(rng.choice((1, 3, 60))):
+                file.write(b"%0999d\\n" % number)
+                written[name] += 1
+                if rng.random() < 0.03:
+                    rng.choice((os.fsync, os.fdatasync))(file.fileno())
+                    synced[name] = written[name]
+    except OSError as error:
+        errors.append(errno.errorcode[error.errno])
+        subprocess.run([sys.argv[2], "resume", ".."], stdout=subprocess.DEVNULL, check=False)
+print(json.dumps([written, synced, errors]))
+"""
+
+
+def log_of(c):
+    return (c.directory / "log/client1.log").read_text(errors="replace")
+
+
+def crash(c):
+    before = log_of(c).count("recovered from the crash")
+    os.kill(c.pid("client1"), signal.SIGKILL)
+    wait_until(lambda: log_of(c).count("recovered from the crash") > before, 90, "the recovery")
+
+
+def as_user(uid, script, *words):
+    return run("setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups", "sh", "-c", script,
+               *words, check=False)
+
+
+def become(process, uid):
+    process.do(f"os.setresgid({uid}, {uid}, {uid})", f"os.setresuid({uid}, {uid}, {uid})")
+
+
+def settle(c):
+    """Waits until the mount has committed everything, locks included."""
+    cairn("sync", c.mount)
+    run("ls", "-lR", c.mounts[1])
+
+
+@contextlib.contextmanager
+def running(script, *words):
+    """Yields a function that ends the script, and returns its report."""
+    with subprocess.Popen([sys.executable, "-c", script, *words], text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        try:
+            process.stdout.readline()
+            yield lambda: json.loads(process.communicate(timeout=120)[0])
+        finally:
+            process.kill()
+
+
+def without_uncommitted_work_programs_see_only_a_pause():
+    with (cluster(meta=1, mounts=2) as c, program(c.mount) as first, program(c.mount) as waiter,
+          program(c.mounts[1]) as other):
+        for name in ("lock", "range", "awaited", "unlinked", "read-only", "mapped"):
+            (c.mount / name).write_bytes(b"." * 8192)
+        (c.mount / "many").mkdir()
+        for number in range(1500):
+            (c.mount / "many" / str(number)).touch()
+        first.do("(lock := at('lock'))", "fcntl.flock(lock, fcntl.LOCK_EX)",
+                 "(part := at('range', os.O_RDWR))", "fcntl.lockf(part, fcntl.LOCK_EX, 10, 100)",
+                 "(unlinked := at('unlinked', os.O_RDWR))", f"os.unlink('{c.mount}/unlinked')",
+                 "os.pwrite(unlinked, b'kept', 9000)", "os.fsync(unlinked)",
+                 "(hidden := at('read-only', os.O_RDWR))", "os.fchmod(hidden, 0)",
+                 "(pages := mmap.mmap(at('mapped', os.O_RDWR), 0))",
+                 f"os.chdir('{c.mount}/many')", "(listing := os.scandir('.'))",
+                 "len(names := [next(listing).name for _ in range(10)])")
+        other.do("(awaited := at('awaited'))", "fcntl.flock(awaited, fcntl.LOCK_EX)")
+        waiter.begin("fcntl.flock(at('awaited'), fcntl.LOCK_EX)")
+        wait_until(lambda: any(lock.get("waiting") for lock in locks(c)), 30, "the waiter to queue")
+        settle(c)
+        first.do("pages.write(b'before')")
+        before = sessions(c)
+
+        crash(c)
+        assert is_locked(c.mounts[1] / "lock")
+        upgrade(c.mount)
+        settle(c)
+        crash(c)
+
+        assert sessions(c) == before and is_locked(c.mounts[1] / "lock") and not lost_paths(c)
+        other.do("(part := at('range', os.O_RDWR))")
+        assert other.ask("fcntl.lockf(part, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 105)") == "EAGAIN"
+        assert first.ask("os.pread(unlinked, 4, 9000)") == "b'kept'"
+        first.do("os.pwrite(hidden, b'x' * 9000, 0)", "os.fsync(hidden)", "pages.write(b' after')",
+                 "pages.flush()")
+        assert first.ask("os.getcwd()") == str(c.mount / "many")
+        assert first.ask("len({*names, *(each.name for each in listing)})") == "1500"
+        assert (c.mounts[1] / "read-only").read_bytes() == b"x" * 9000
+        assert (c.mounts[1] / "mapped").read_bytes().startswith(b"before after")
+        other.do("os.pwrite(at('mapped', os.O_RDWR), b'other', 4096)")
+        assert first.ask("pages[4096:4101]") == "b'other'"
+        other.do("os.close(awaited)")
+        assert waiter.end() == "None"
+        assert is_locked(c.mounts[1] / "awaited")
+        first.do("os.close(lock)", "os.close(part)")
+        wait_until(lambda: not is_locked(c.mounts[1] / "lock"), 30, "the lock to be released")
+        other.do("fcntl.lockf(part, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 105)")
+
+
+def a_loss_is_named_and_halts_only_the_users_that_it_concerns():
+    with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as ada,
+          program(c.mount) as ben, program(c.mount) as holder):
+        run("cp", binaries() / "cairn", c.root)
+        c.root.chmod(0o755)
+        c.mount.chmod(0o777)
+        for uid, name in ((ADA, "source"), (ADA, "copy"), (BEN, "log"), (CLEO, "lock")):
+            as_user(uid, 'seq 9999 >"$0"', c.mount / name)
+        for process, uid in ((ada, ADA), (ben, BEN), (holder, CLEO)):
+            become(process, uid)
+        ada.do("(copy := at('copy', os.O_WRONLY))", "(source := at('source'))")
+        ben.do("(log := at('log', os.O_WRONLY | os.O_APPEND))", "os.write(log, b'before\\n')")
+        holder.do("(lock := at('lock'))", "fcntl.flock(lock, fcntl.LOCK_EX)")
+        settle(c)
+        c.pause("chunk", 1)  # The bytes stay in the mount.
+        ada.do("os.write(copy, b'x' * 100_000)")
+        as_user(CLEO, ': <"$0"', c.mount / "copy")
+        os.kill(c.pid("client1"), signal.SIGKILL)
+        c.resume("chunk", 1)
+
+        assert ada.ask("os.write(copy, b'x')") == ada.ask("os.fsync(copy)") == "EIO"
+        assert ada.ask("os.pread(source, 2, 0)") == "b'1\\n'"
+        for uid in (ADA, CLEO, 0):
+            assert "Input/output error" in as_user(uid, 'rm -f "$0"', c.mount / "source").stderr
+        ben.do("os.write(log, b'after\\n')", "os.fsync(log)")
+        assert as_user(BEN, 'date >"$1/new" && "$0" sync "$1/new"', c.root / "cairn",
+                       c.mount).returncode == 0
+        assert (c.mounts[1] / "log").read_bytes().endswith(b"9999\nbefore\nafter\n")
+        assert 'file has lost writes path="/copy"' in log_of(c)
+        assert wait_until(lambda: lost_paths(c), 30, "the event") == {"/copy"}
+        assert "WRITES_LOST" in c.health_codes() and not is_locked(c.mounts[1] / "lock")
+
+        crash(c)
+        assert as_user(ADA, 'touch "$0/a"', c.mount).returncode == 1
+        for uid in (ADA, CLEO):
+            assert as_user(uid, '"$0" resume "$1"', c.root / "cairn", c.mount).returncode == 0
+        assert as_user(ADA, 'touch "$0/a"', c.mount).returncode == 0
+        assert ada.ask("os.write(copy, b'x')") == "EIO"
+        assert holder.ask("at('stale', os.O_WRONLY | os.O_CREAT)") == "EIO", "its lock is lost"
+        marked = cairn("sync", "--list-incomplete", c.mounts[1], check=False).stdout
+        assert marked.split() == [str(c.mounts[1] / "copy")], marked
+
+
+def lost_changes_of_names_are_named():
+    with cluster(meta=1) as c, program(c.mount) as maker:
+        (c.mount / "work").mkdir()
+        maker.do(f"os.chdir('{c.mount}/work')", "[os.mkdir(str(n)) for n in range(50)]")
+        maker.do(f"os.kill({c.pid('meta1')}, {signal.SIGSTOP})", "os.mkdir('made')",
+                 "os.rmdir('7')", f"os.kill({c.pid('client1')}, {signal.SIGKILL})")
+        c.resume("meta", 1)
+        assert maker.ask("os.mkdir('later')") == "EIO"
+        for name in ("made", "7"):
+            assert f'path="/work/{name}"' in log_of(c)
+        wait_until(lambda: lost_paths(c), 30, "the event")
+
+
+def kills_of_a_mount_that_only_reads_keep_its_lock():
+    with cluster(meta=1, mounts=2) as c, program(c.mount) as holder:
+        (c.mounts[1] / "in").mkdir()
+        (c.mounts[1] / "in/data").write_bytes(os.urandom(3 << 20))
+        holder.do("fcntl.flock(at('in/data'), fcntl.LOCK_EX)")
+        settle(c)
+        with running(READER, c.mount / "in") as one, running(READER, c.mount / "in") as other:
+            for _ in range(scaled(2, 50)):
+                time.sleep(random.uniform(0.2, 0.5))
+                crash(c)
+                assert is_locked(c.mounts[1] / "in/data")
+            assert one() == other() == []
+        assert not lost_paths(c)
+
+
+def every_write_is_there_once_or_its_file_is_named():
+    with cluster(meta=1, mounts=2) as c, contextlib.ExitStack() as stack:
+        (c.mount / "in").mkdir()
+        (c.mount / "in/data").write_bytes(os.urandom(1 << 20))
+        for name in "ab":
+            (c.mount / name).mkdir()
+        settle(c)
+        reader = stack.enter_context(running(READER, c.mount / "in"))
+        writers = {name: stack.enter_context(running(WRITER, c.mount / name, binaries() / "cairn"))
+                   for name in "ab"}
+        for _ in range(scaled(4, 200, "CAIRN_KILLS")):
+            time.sleep(random.uniform(0.2, 1))
+            crash(c)
+        reports = {name: end() for name, end in writers.items()}
+        assert reader() == []
+        cairn("resume", c.mount)
+        cairn("sync", c.mount, check=False)
+        named = set(re.findall(r'(?:lost writes|may be lost).* path="(.*?)"', log_of(c)))
+        files = short = 0
+        for directory, (written, synced, errors) in reports.items():
+            assert set(errors) <= {"EIO"}, errors
+            for name, count in written.items():
+                path = c.mounts[1] / directory / name
+                lines = path.read_bytes().splitlines() if path.exists() else None
+                numbers = [int(line) for line in lines or []]
+                assert numbers == list(range(len(numbers))), path
+                assert synced[name] <= len(numbers) <= count + 1, (path, count, len(numbers))
+                is_short = lines is None or len(numbers) < count
+                assert not is_short or f"/{directory}/{name}" in named, (path, count, len(numbers))
+                files, short = files + 1, short + is_short
+        print(f"  {files} files, {short} with a loss, {len(named)} named")
+        assert named and lost_paths(c)
+
+
+def a_job_a_watch_and_a_frozen_file_carry_on():
+    with cluster(meta=1, mounts=2) as c, program(c.mount) as reader:
+        for name in ("frozen", "watched"):
+            (c.mount / name).mkdir()
+        (c.mount / "frozen/file").write_bytes(b"1" * 100_000)
+        cairn("freeze", c.mount / "frozen", "--notice", "2s")
+        reader.do("(frozen := at('frozen/file'))", "os.pread(frozen, 1, 0)")
+        options = {"text": True, "stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        with (subprocess.Popen([binaries() / "cairn", "lock", "run", c.mount / "lock", "--", "sh",
+                                "-c", 'echo 1 >"$0"; echo; read line; echo 2 >>"$0"',
+                                c.mount / "output"], **options) as job,
+              subprocess.Popen([binaries() / "cairn", "watch", c.mount / "watched", "--since", "0",
+                                "--only", "created"], **options) as watch):
+            try:
+                job.stdout.readline()
+                (c.mounts[1] / "watched/first").touch()
+                assert any("first" in line for line in watch.stdout)
+                settle(c)
+                crash(c)
+                (c.mounts[1] / "watched/second").touch()
+                assert "second" in watch.stdout.readline()
+                job.communicate("\n", timeout=60)
+            finally:
+                watch.kill()
+                job.kill()
+        assert job.returncode == 0 and (c.mounts[1] / "output").read_text() == "1\n2\n"
+        assert reader.ask("os.pread(frozen, 1, 99_999)") == "b'1'"
+
+
+def keeper_of(pid):
+    return int(run("ps", "-o", "ppid=", "-p", pid).stdout)
+
+
+def is_dead(point):
+    return "not connected" in run("stat", "-f", point, check=False, timeout=60).stderr
+
+
+def a_mount_that_keeps_crashing_or_has_damaged_state_ends():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        with extra_mount(c, "rw") as (point, pid):
+            keeper = keeper_of(pid)
+            for crashes in range(1, 6):
+                os.kill(pid, signal.SIGABRT)
+                wait_until(lambda pid=pid: not is_running(pid), 30, "the worker to end")
+                assert is_dead(point) == (crashes == 5)
+                pid = worker_of(keeper)
+        with extra_mount(c, "rw") as (point, pid):
+            os.kill(pid, signal.SIGSTOP)
+            (state,) = (each for each in pathlib.Path(f"/proc/{pid}/fd").iterdir()
+                        if "cairn-state" in os.readlink(each))
+            with open(state, "r+b") as memory:
+                memory.write(b"\xff" * 4096)
+            os.kill(pid, signal.SIGKILL)
+            wait_until(lambda: is_dead(point), 30, "the mount to end")
+
+
+def the_keeper_ends_with_the_mount_and_is_not_needed():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        for signalled in ("keeper", "both", "none"):
+            with extra_mount(c, "rw") as (point, pid):
+                keeper = keeper_of(pid)
+                (point / signalled).write_bytes(b"." * 3_000_000)
+                for target in {"keeper": [keeper], "both": [keeper, pid], "none": []}[signalled]:
+                    os.kill(target, signal.SIGTERM)
+                if signalled == "none":
+                    os.kill(keeper, signal.SIGKILL)
+                    upgrade(point)
+                    cairn("umount", point)
+                wait_until(lambda pid=pid, keeper=keeper: not is_running(pid) and
+                           not is_running(keeper), 30, "both processes to end")
+                assert str(point) not in pathlib.Path("/proc/mounts").read_text()
+                assert (c.mount / signalled).stat().st_size == 3_000_000
+
+
+def nothing_hangs_while_the_cluster_is_away():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        (c.mount / "file").write_bytes(b"kept")
+        with extra_mount(c, "timeout=2") as (point, pid), program(point) as reader:
+            reader.do("(file := at('file'))")
+            c.kill("meta", 1)
+            os.kill(pid, signal.SIGKILL)
+            assert reader.ask("os.pread(file, 4, 0)") == "ETIMEDOUT"
+            c.start("meta", 1)
+            wait_until(lambda: reader.ask("os.pread(file, 4, 0)") == "b'kept'", 60, "the file")
+
+
+if __name__ == "__main__":
+    main(without_uncommitted_work_programs_see_only_a_pause,
+         a_loss_is_named_and_halts_only_the_users_that_it_concerns, lost_changes_of_names_are_named,
+         kills_of_a_mount_that_only_reads_keep_its_lock,
+         every_write_is_there_once_or_its_file_is_named, a_job_a_watch_and_a_frozen_file_carry_on,
+         a_mount_that_keeps_crashing_or_has_damaged_state_ends,
+         the_keeper_ends_with_the_mount_and_is_not_needed, nothing_hangs_while_the_cluster_is_away)
