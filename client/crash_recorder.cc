@@ -92,6 +92,7 @@ void CrashRecorder::Store(const Descriptor& descriptor, bool is_new) {
     *saved.mutable_opener() = ToCaller(handle.opener());
     handle.SaveErrorCursors(saved);
     handle.writer().Describe(*record.mutable_file());
+    if (auto dirty = handle.writer().DirtyAttributes()) *record.mutable_uncommitted() = *dirty;
     if (!is_new || (file->flags & O_ACCMODE) != O_RDONLY)
       mount_.session.names().SaveAncestry(file->inode, *record.mutable_names());
   }
@@ -119,6 +120,18 @@ void CrashRecorder::UpdateDescriptor(const OpenFilePtr& file) {
   if (descriptor != descriptors_.end()) Store(descriptor->second);
 }
 
+void CrashRecorder::StoreDescriptorsOf(InodeId file) {
+  auto descriptor = descriptors_.lower_bound({file, 0});
+  for (; descriptor != descriptors_.end() && descriptor->first.first == file; ++descriptor)
+    Store(descriptor->second);
+}
+
+void CrashRecorder::OnAttributesChanged(uint32_t user, InodeId inode) {
+  work_.OnNameChanged(user, InodeId(), {}, inode);
+  const absl::MutexLock lock(&mu_);
+  StoreDescriptorsOf(inode);
+}
+
 // ---- Progress ----
 
 void CrashRecorder::BeforeDone(const std::vector<InodeId>& files) {
@@ -128,11 +141,7 @@ void CrashRecorder::BeforeDone(const std::vector<InodeId>& files) {
   };
   const absl::MutexLock lock(&mu_);
   std::ranges::any_of(files, is_tainted) ? StoreSession() : StoreSessionIfChanged();
-  for (const InodeId file : files) {
-    auto descriptor = descriptors_.lower_bound({file, 0});
-    for (; descriptor != descriptors_.end() && descriptor->first.first == file; ++descriptor)
-      Store(descriptor->second);
-  }
+  for (const InodeId file : files) StoreDescriptorsOf(file);
 }
 
 void CrashRecorder::Sweep() {

@@ -33,6 +33,8 @@ class CrashRecorder {
   // Another handle may now stand for the file, or an error may have been reported through it.
   void UpdateDescriptor(const OpenFilePtr& file);
   void UpdateSession();
+  // The next process must not take this change for another mount's.
+  void OnAttributesChanged(uint32_t user, InodeId inode);
 
  private:
   struct Descriptor {
@@ -43,6 +45,7 @@ class CrashRecorder {
 
   // Most files that are only read are closed soon, so their names follow later.
   void Store(const Descriptor& descriptor, bool is_new = false) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void StoreDescriptorsOf(InodeId file) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void StoreSession() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void StoreSessionIfChanged() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void BeforeDone(const std::vector<InodeId>& files);

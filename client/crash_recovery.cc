@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/metadata/conversions.h"
+#include "common/backoff.h"
 #include "common/logging.h"
 #include "common/printable.h"
 #include "common/thread.h"
@@ -21,6 +22,7 @@ namespace {
 using v1::RecordedWrites;
 
 constexpr size_t kMaxFetchThreads = 32;
+constexpr Duration kLongestFetch = std::chrono::minutes(1);  // Those threads cannot be cancelled.
 
 Status LostInCrash() {
   return {ErrorCode::kIoError, "buffered writes were lost when the mount crashed"};
@@ -49,7 +51,7 @@ void RestorePlace(const Record& record, KnownNames::Kind kind, KnownNames& names
 
 }  // namespace
 
-Result<std::vector<OpenFilePtr>> CrashRecovery::Run(Duration timeout) {
+Result<std::vector<OpenFilePtr>> CrashRecovery::Run() {
   RestoreSession();
   RestoreUnsyncedFiles();
   RecordLostChanges();
@@ -62,7 +64,9 @@ Result<std::vector<OpenFilePtr>> CrashRecovery::Run(Duration timeout) {
   // This process cannot revoke what the kernel has cached, so no lease may pass on yet (rule L3).
   std::this_thread::sleep_for(RestoreTime(work_.caches_expire()) - SystemClock().Now());
   mount_.metadata.delegation().Start();
-  if (obstacle.empty()) obstacle = ResumeSession(Deadline::After(timeout)).message();
+  const Status resumed = obstacle.empty() ? ResumeSession() : OkStatus();
+  const bool is_leader_away = IsTransient(resumed.code());
+  if (!resumed.ok()) obstacle = is_leader_away ? "no leader answered in time" : resumed.message();
   is_resumed_ = obstacle.empty();
   if (!is_resumed_) {
     LOG_WARN("the session of the crashed process ends session={} cause=\"{}\"", session_, obstacle);
@@ -70,6 +74,7 @@ Result<std::vector<OpenFilePtr>> CrashRecovery::Run(Duration timeout) {
   }
   ASSIGN_OR_RETURN(std::vector<OpenFilePtr> files, RestoreDescriptors());
   if (is_resumed_) EndIntentsOfClosedFiles();
+  if (!is_resumed_ && !is_leader_away) mount_.session.Fence(session_, ListIntactFiles());
   for (const InodeId inode : held_) mount_.session.Release(session_, inode);
   for (const uint32_t user : users_with_losses_) {
     mount_.session.halted_users().OnLoss(user);
@@ -86,6 +91,10 @@ Result<std::vector<OpenFilePtr>> CrashRecovery::Run(Duration timeout) {
 void CrashRecovery::RestoreSession() {
   const v1::RecordedSession& record = state_.session();
   mount_.session.Restore(record.session());
+  for (const v1::SavedNames::Name& each : work_.directories().names()) {
+    mount_.session.names().Note(InodeId(each.inode()), InodeId(each.parent()), each.name(),
+                                KnownNames::Kind::kDirectory);
+  }
   if (record.is_halted()) mount_.metadata.delegation().OnWritesLost(kBeforeCrash);
   for (const uint32_t user : record.halted_users()) mount_.session.halted_users().Inherit(user);
   for (const v1::RecordedDescriptor& each : state_.descriptors())
@@ -177,7 +186,8 @@ std::string_view CrashRecovery::FindObstacle() const {
 
 // ---- Resuming the session ----
 
-Status CrashRecovery::ResumeSession(Deadline deadline) {
+Status CrashRecovery::ResumeSession() {
+  const Deadline deadline = Deadline::After(mount_.options.timeout);
   for (const v1::RecordedDescriptor& record : state_.descriptors()) {
     const bool is_leased = SessionId(record.session()) == session_ && !record.is_refused();
     if (is_leased && !entries_.try_emplace(InodeOfRecord(record)).second) continue;
@@ -185,8 +195,11 @@ Status CrashRecovery::ResumeSession(Deadline deadline) {
     mount_.session.opens().Retain(held_.emplace_back(InodeOfRecord(record)));
   }
   mount_.metadata.delegation().OnRecall(InodeId());  // It may have had a delegation.
-  RETURN_IF_ERROR(mount_.session.Reclaim(session_, deadline));
-  return FetchOpenFiles(deadline);
+  for (Backoff backoff;;) {
+    Status status = mount_.session.Reclaim(session_, deadline);
+    if (status.ok()) status = FetchOpenFiles(Earlier(deadline, kLongestFetch));
+    if (!IsTransient(status.code()) || !backoff.Sleep(deadline)) return status;
+  }
 }
 
 Status CrashRecovery::FetchOpenFiles(Deadline deadline) {
@@ -257,6 +270,7 @@ OpenFilePtr CrashRecovery::Detach(const v1::RecordedDescriptor& record) {
   FileStatePtr& file = detached_[inode];
   if (file == nullptr) {
     file = mount_.files.MakeDetached(record.file());
+    if (record.has_uncommitted()) file->set_uncommitted(record.uncommitted());
     if (lost_files_.contains(inode) || lost_changes_.contains(inode))
       file->writer().RecordError(LostInCrash());
   }
@@ -306,14 +320,28 @@ bool CrashRecovery::MayReturn(const v1::RecordedDescriptor& record) const {
   if (record.is_refused() || (session != session_ && session != kBeforeCrash)) return false;
   if (lost_files_.contains(inode) || lost_changes_.contains(inode) || lost_locks_.contains(inode))
     return false;
-  const auto has_user = [&](const std::set<uint32_t>& users) {
-    const uint32_t user = record.saved().opener().uid();
-    return users.contains(user) || (user == 0 && !users.empty());
-  };
-  // The child of a process of root that holds a lock may run as anybody.
-  return !IsWritable(record) ||
-         (!has_user(users_with_losses_) && !has_user(users_with_lost_locks_) &&
-          !users_with_lost_locks_.contains(0));
+  if (!IsWritable(record)) return true;
+  // Root may act for a user who has lost a lock, and a child of root may run as anybody.
+  const uint32_t user = record.saved().opener().uid();
+  const std::set<uint32_t>& unlocked = users_with_lost_locks_;
+  const bool has_lost_lock =
+      user == 0 ? !unlocked.empty() : unlocked.contains(user) || unlocked.contains(0);
+  return !has_lost_lock && !users_with_losses_.contains(user);
+}
+
+// Otherwise the leader would take them for outputs of a job of any user who held a lock.
+std::set<InodeId> CrashRecovery::ListIntactFiles() const {
+  std::set<InodeId> intact;
+  for (const RecordedWrites& record : state_.writes()) {
+    if (!lost_files_.contains(InodeId(record.inode()))) intact.emplace(record.inode());
+  }
+  for (const v1::RecordedDescriptor& record : state_.descriptors()) {
+    if (IsWritable(record)) intact.insert(InodeOfRecord(record));
+  }
+  for (const v1::RecordedDescriptor& record : state_.descriptors()) {
+    if (IsWritable(record) && !MayReturn(record)) intact.erase(InodeOfRecord(record));
+  }
+  return intact;
 }
 
 Result<std::vector<OpenFilePtr>> CrashRecovery::RestoreDescriptors() {

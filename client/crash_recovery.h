@@ -38,9 +38,9 @@ class CrashRecovery {
       : parts_(parts), mount_(parts.mount), state_(state), work_(work) {}
 
   // Returns the open files in the order of their records. It waits for the kernel's caches to
-  // expire, and up to `timeout` for a leader. The listener still holds its recalls afterwards.
+  // expire, and like any call for a leader. The listener still holds its recalls afterwards.
   // REQUIRES: the mount has not been started.
-  Result<std::vector<OpenFilePtr>> Run(Duration timeout);
+  Result<std::vector<OpenFilePtr>> Run();
 
  private:
   bool IsLost(uint64_t change) const { return change > state_.queue().committed(); }
@@ -51,7 +51,7 @@ class CrashRecovery {
   // Returns why the session must end, or else an empty text.
   std::string_view FindObstacle() const;
 
-  Status ResumeSession(Deadline deadline);
+  Status ResumeSession();
   Status FetchOpenFiles(Deadline deadline);
   void EndIntentsOfClosedFiles();
 
@@ -61,6 +61,7 @@ class CrashRecovery {
   OpenFilePtr Detach(const v1::RecordedDescriptor& record);
   void RestoreLocks(const std::vector<OpenFilePtr>& files);
   bool MayReturn(const v1::RecordedDescriptor& record) const;
+  std::set<InodeId> ListIntactFiles() const;
 
   const Parts parts_;
   const MountParts& mount_;

@@ -385,7 +385,7 @@ Status FileOperations::Write(uint32_t uid, FileHandle& handle, uint64_t offset,
                              std::span<const std::byte> data, int flags) {
   const bool writeback = flags == kOfPage;
   // The program has stored into a page already, so even a halted mount takes it if it can.
-  if (!writeback) RETURN_IF_ERROR(mount_.CheckWritable());
+  if (!writeback) RETURN_IF_ERROR(mount_.CheckWritableBy(handle.opener().uid));
   // The kernel drops a page that is refused, so an earlier error is left for the program's calls.
   if (!writeback) RETURN_IF_ERROR(handle.TakeError());
   FileWriter& writer = handle.writer();

@@ -46,9 +46,11 @@ bool FileState::IsSameFileAs(const FileState& lost) const {
 
 // A reply may have told `lost` of such a write before the mount knew that the session was gone.
 bool FileState::IsWrittenSince(const FileState& lost, BootTime heard) const {
-  return !writer_.IsClean() || writer_.Size() != lost.writer_.Size() ||
-         writer_.Times().modify != lost.writer_.Times().modify ||
-         lost.writer_.ForeignWriteSeen() > heard;
+  if (!writer_.IsClean() || lost.writer_.ForeignWriteSeen() > heard) return true;
+  const std::pair now(writer_.Size(), writer_.Times().modify);
+  const v1::Attributes* const own = lost.uncommitted_.get();
+  if (own != nullptr && now == std::pair(own->size(), FromTime(own->modify_time()))) return false;
+  return now != std::pair(lost.writer_.Size(), lost.writer_.Times().modify);
 }
 
 void FileState::DropPagesOf(const FileState& lost, BootTime heard) {

@@ -46,6 +46,10 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   bool IsSameFileAs(const FileState& lost) const;
   // Returns whether the size or the modify time differs from what `lost` knew then.
   bool IsWrittenSince(const FileState& lost, BootTime heard) const;
+  // The end of its session may commit these attributes (rule L5). REQUIRES: it has no handle yet.
+  void set_uncommitted(const v1::Attributes& attributes) {
+    uncommitted_ = std::make_unique<v1::Attributes>(attributes);
+  }
   // Has the kernel drop the pages that it has cached through `lost`.
   void DropPagesOf(const FileState& lost, BootTime heard);
   // A handle with these flags moves here. Its unsynced chunks and changed pages come with it.
@@ -96,6 +100,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   StalePages inherited_;
   FileWriter writer_;
   FileReader reader_;
+  std::unique_ptr<const v1::Attributes> uncommitted_;
   bool closed_ = false;  // It has left the FileTable, whose lock guards this flag.
 };
 

@@ -232,8 +232,7 @@ Result<std::vector<OpenFilePtr>> Mount::Recover(const v1::CrashState& state,
                                                 const v1::InterruptedWork& work) {
   const CrashRecovery::Parts parts{parts_, unsynced_,     reopener_, unleased_opens_,
                                    locks_, transactions_, events_,   recorder_};
-  ASSIGN_OR_RETURN(std::vector<OpenFilePtr> files,
-                   CrashRecovery(parts, state, work).Run(command_timeout_));
+  ASSIGN_OR_RETURN(std::vector<OpenFilePtr> files, CrashRecovery(parts, state, work).Run());
   for (const OpenFilePtr& file : files) {
     if (file->session != kUnleased) recovered_pages_.push_back(FileHandle::Of(file).file().pages());
   }
@@ -249,6 +248,7 @@ void Mount::ContinueInherited() {
     kernel_.OnPagesWithoutLease(pages);
   }
   events_.ReleaseRecalls();
+  incomplete_.StoreMarksSoon();
   unleased_pool_.Submit([this] {
     peeked_.may_lag() ? (void)unleased_names_.Space(kRootInode) : unleased_opens_.LeaseAllThawed();
   });

@@ -410,7 +410,7 @@ class Mount final : public MountedFileSystem {
   }
   template <typename Outcome>
   Outcome Changed(const Identity& who, InodeId inode, Outcome outcome) {
-    if (internal::StatusOf(outcome).ok()) work_.OnAttributesChanged(who.uid, inode);
+    if (internal::StatusOf(outcome).ok()) recorder_.OnAttributesChanged(who.uid, inode);
     return outcome;
   }
   template <typename Outcome>

@@ -92,7 +92,7 @@ Result<Mount::Opened> Mount::Open(const Identity& who, InodeId inode, int flags)
     if (opened && mapped_holes_.IsRestricted(FileHandle::Of(opened->file).file()))
       opened->entry.keep_cache = false;
     if (opened) work_.OnSeen(who.uid, inode);
-    if (opened && (flags & O_TRUNC) != 0) work_.OnAttributesChanged(who.uid, inode);
+    if (opened && (flags & O_TRUNC) != 0) recorder_.OnAttributesChanged(who.uid, inode);
     return opened;
   };
   if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0) return leased();

@@ -27,6 +27,10 @@ struct MountParts {
     Delegation& delegation = metadata.delegation();
     return delegation.halted() ? delegation.CheckNotHalted() : OkStatus();
   }
+  Status CheckWritableBy(uint32_t user) const {
+    RETURN_IF_ERROR(CheckWritable());
+    return session.halted_users().Check(user);
+  }
   // Returns whether a truncation to `size` may free space. It asks no server.
   bool MayHaveBlocksPast(InodeId inode, uint64_t size) const {
     const FileStatePtr file = files.Find(inode);
@@ -37,8 +41,7 @@ struct MountParts {
   // Every change of names or attributes, and every open for writing, goes through the client that
   // this returns. That client must not outlive `who`.
   Result<MetadataClient> Admit(const Identity& who) const {
-    RETURN_IF_ERROR(CheckWritable());
-    RETURN_IF_ERROR(session.halted_users().Check(who.uid));
+    RETURN_IF_ERROR(CheckWritableBy(who.uid));
     return metadata.Admit([this, &who]() -> Status {
       RETURN_IF_ERROR(metadata.delegation().CheckNotHalted());
       return who.check_change ? who.check_change() : OkStatus();

@@ -70,7 +70,7 @@ Status RangeOperations::CheckRoom(FileWriter& file, uint64_t begin, uint64_t end
 Status RangeOperations::Allocate(uint32_t uid, FileHandle& handle, int mode, uint64_t offset,
                                  uint64_t length) {
   constexpr uint64_t kMostBytes = INT64_MAX;
-  RETURN_IF_ERROR(mount_.CheckWritable());
+  RETURN_IF_ERROR(mount_.CheckWritableBy(handle.opener().uid));
   RETURN_IF_ERROR(handle.TakeError());
   if (length == 0 || offset > kMostBytes)
     return Status(ErrorCode::kInvalidArgument, "the range is empty");
@@ -284,7 +284,7 @@ Result<uint64_t> RangeOperations::CopyPart(uint32_t uid, Source from, FileHandle
 
 Result<uint64_t> RangeOperations::CopyRange(uint32_t uid, const Source& from, FileHandle& to,
                                             uint64_t offset) {
-  RETURN_IF_ERROR(mount_.CheckWritable());
+  RETURN_IF_ERROR(mount_.CheckWritableBy(to.opener().uid));
   WriteErrors::Cursor errors_before = to.writer().ErrorCursorForNewHandle();
   RETURN_IF_ERROR(to.TakeError());
   RETURN_IF_ERROR(files_.PrepareRead(from.handle.file()));

@@ -42,8 +42,8 @@ class UnfinishedWork {
   void OnWritten(InodeId file, uint32_t user);
   // The file has been written, or a descriptor that could write it has been closed.
   void OnCommitted(InodeId file);
+  // Without a directory, the attributes of the inode have changed.
   void OnNameChanged(uint32_t user, InodeId directory, std::string_view name, InodeId inode);
-  void OnAttributesChanged(uint32_t user, InodeId inode) { OnNameChanged(user, {}, {}, inode); }
   void OnRenamed(InodeId inode);
   // The user has looked up the name, or without one has listed or opened `inode`.
   void OnSeen(uint32_t user, InodeId inode, std::string_view name = {});

@@ -14,10 +14,30 @@
 namespace cairn::fuse {
 namespace {
 
-// An alias is never forgotten after a crash, because its references are not recorded.
+// References are not recorded. Any other node may be forgotten too early, but an alias must stay.
 constexpr uint64_t kReferencesOfRecoveredAlias = uint64_t{1} << 62;
 
 }  // namespace
+
+v1::SavedNames ListKnownDirectories(const v1::CrashState& state, std::string_view mounted_path) {
+  v1::SavedNames names;
+  const auto add = [&names](uint64_t inode, uint64_t parent, std::string_view text) {
+    v1::SavedNames::Name& name = *names.add_names();
+    name.set_inode(inode);
+    name.set_parent(parent);
+    name.set_name(std::string(text));
+  };
+  const uint64_t root = state.connection().root();
+  if (mounted_path.starts_with('/')) mounted_path.remove_prefix(1);
+  if (root != kRootInode.value) add(root, kRootInode.value, mounted_path);
+  absl::flat_hash_map<NodeId, uint64_t> inodes{{FUSE_ROOT_ID, root}};
+  for (const v1::SavedDirectoryNodes::Node& node : state.nodes()) inodes[node.id()] = node.inode();
+  for (const v1::SavedDirectoryNodes::Node& node : state.nodes()) {
+    const auto parent = inodes.find(node.parent());
+    add(node.inode(), parent == inodes.end() ? node.parent() : parent->second, node.name());
+  }
+  return names;
+}
 
 void RestoreCrashedMount(const CrashedMount& crashed, const std::vector<OpenFilePtr>& files,
                          MountContext& mount) {
@@ -41,10 +61,9 @@ void RestoreCrashedMount(const CrashedMount& crashed, const std::vector<OpenFile
     if (!owners.contains(each.owner())) mount.files.EndTransactions(each.owner());
   }
   v1::SavedDirectoryNodes nodes;
-  for (const v1::SavedDirectoryNodes::Node& alias : state.aliases()) {
-    *nodes.add_nodes() = alias;
-    nodes.mutable_nodes()->rbegin()->set_references(kReferencesOfRecoveredAlias);
-  }
+  *nodes.mutable_nodes() = state.nodes();
+  for (v1::SavedDirectoryNodes::Node& node : *nodes.mutable_nodes())
+    node.set_references(node.id() == node.inode() ? 1 : kReferencesOfRecoveredAlias);
   mount.link->nodes().Restore(nodes);
   v1::SavedScopes scopes;
   *scopes.mutable_scopes() = state.scopes();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "fuse_client/fuse_bridge.h"
@@ -9,6 +10,8 @@
 
 namespace cairn::fuse {
 
+// Returns InterruptedWork.directories.
+v1::SavedNames ListKnownDirectories(const v1::CrashState& state, std::string_view mounted_path);
 // Fills the FUSE layer. `files` are those of the recorded descriptors.
 void RestoreCrashedMount(const CrashedMount& crashed, const std::vector<OpenFilePtr>& files,
                          MountContext& mount);

@@ -36,7 +36,7 @@ v1::WaitingCall::Cause CauseOfWait(const CallWatch::Waiting& call) {
 class MountObservation {
  public:
   MountObservation(const MountContext& mount, StatsViewer viewer)
-      : mount_(mount), sample_(std::make_shared<RequestSample>(viewer)) {}
+      : mount_(mount), viewer_(viewer), sample_(std::make_shared<RequestSample>(viewer)) {}
 
   Result<std::string> Run(Duration interval, bool probes_servers) {
     RequestMeter& meter = *mount_.link->meter();
@@ -50,7 +50,8 @@ class MountObservation {
     meter.RemoveSample(sample_);
     if (probes_servers) AddEarlierErrors(meter);
     report_.set_version(CAIRN_VERSION);
-    report_.set_is_halted(mount_.files.IsHalted());
+    report_.set_is_halted(viewer_.sees_all ? mount_.files.IsHalted()
+                                           : mount_.files.IsHaltedFor(viewer_.uid));
     if (report_.has_cluster()) {
       NameBlockedFiles(*report_.mutable_cluster()->mutable_leases());
       NameBlockedFiles(*report_.mutable_cluster()->mutable_locks());
@@ -119,6 +120,7 @@ class MountObservation {
   }
 
   const MountContext& mount_;
+  const StatsViewer viewer_;
   const std::shared_ptr<RequestSample> sample_;
   v1::MountReport report_;
 };

@@ -80,7 +80,7 @@ void DirectoryNodes::Forget(NodeId node, uint64_t references) {
   if (of_inode.empty()) by_inode_.erase(found->second.inode);
   if (IsAlias(node)) --alias_count_;
   nodes_.erase(found);
-  RecordIfAlias(node);
+  Record(node);
 }
 
 void DirectoryNodes::SetAttributes(NodeId node, const struct stat& attributes) {
@@ -89,13 +89,13 @@ void DirectoryNodes::SetAttributes(NodeId node, const struct stat& attributes) {
   const auto found = nodes_.find(node);
   if (found == nodes_.end()) return;
   found->second.attributes = attributes;
-  RecordIfAlias(node);
+  if (IsAlias(node)) Record(node);
 }
 
 std::optional<struct stat> DirectoryNodes::LastAttributes(NodeId node) const {
   const absl::MutexLock lock(&mu_);
   const auto found = nodes_.find(node);
-  if (found == nodes_.end()) return std::nullopt;
+  if (found == nodes_.end() || found->second.attributes.st_mode == 0) return std::nullopt;
   return found->second.attributes;
 }
 
@@ -114,10 +114,13 @@ v1::SavedDirectoryNodes::Node DirectoryNodes::Describe(NodeId id) const {
   return saved;
 }
 
-void DirectoryNodes::RecordIfAlias(NodeId id) {
-  constexpr int kField = v1::CrashState::kAliasesFieldNumber;
-  if (records_ == nullptr || !IsAlias(id)) return;
-  nodes_.contains(id) ? records_->Put(kField, id, Describe(id)) : records_->Erase(kField, id);
+void DirectoryNodes::Record(NodeId id) {
+  constexpr int kField = v1::CrashState::kNodesFieldNumber;
+  if (records_ == nullptr) return;
+  if (!nodes_.contains(id)) return records_->Erase(kField, id);
+  v1::SavedDirectoryNodes::Node record = Describe(id);
+  if (!IsAlias(id)) record.clear_attributes();
+  records_->Put(kField, id, record);
 }
 
 void DirectoryNodes::Save(v1::SavedDirectoryNodes& saved) const {
@@ -141,10 +144,10 @@ void DirectoryNodes::Restore(const v1::SavedDirectoryNodes& saved) {
     node.old_parents.assign(each.old_parents().begin(), each.old_parents().end());
     if (each.owns_name()) by_place_[node.place] = each.id();
     by_inode_[node.inode].push_back(each.id());
+    Record(each.id());
     if (!IsAlias(each.id())) continue;
     ++alias_count_;
     last_alias_ = std::max(last_alias_, each.id() & ~kAliasBit);
-    RecordIfAlias(each.id());
   }
 }
 
@@ -161,12 +164,13 @@ void DirectoryNodes::SetPlace(NodeId id, const Place& place) {
     node.version = ++version_;
     node.renamed_from = 0;
   }
-  if (node.place != place) {
+  const bool has_moved = node.place != place;
+  if (has_moved) {
     RemovePlace(id);
     node.place = place;
   }
   by_place_[place] = id;
-  RecordIfAlias(id);
+  if (has_moved) Record(id);
 }
 
 void DirectoryNodes::Vacate(const Place& place) {

@@ -50,7 +50,7 @@ class DirectoryNodes {
     Nodes old_parents{};
   };
 
-  // The aliases are recorded for a crash, unless `records` is null.
+  // The nodes are recorded for a crash, unless `records` is null.
   explicit DirectoryNodes(const Clock& clock, RecordStore* records = nullptr)
       : clock_(clock), records_(records) {}
 
@@ -135,7 +135,7 @@ class DirectoryNodes {
   // Returns whether the offer has succeeded, and if so records the node's place as certain.
   bool Conclude(const Offer& offer) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   v1::SavedDirectoryNodes::Node Describe(NodeId id) const ABSL_SHARED_LOCKS_REQUIRED(mu_);
-  void RecordIfAlias(NodeId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void Record(NodeId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ExpireOffers() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Clock& clock_;

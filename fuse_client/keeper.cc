@@ -54,6 +54,11 @@ bool EndsMount(int signal) {
   return signal == SIGTERM || signal == SIGINT || signal == SIGHUP;
 }
 
+bool IsDisconnectedAt(int connection) {
+  pollfd events{connection, 0, 0};
+  return connection < 0 || ::poll(&events, 1, 0) == 1;
+}
+
 // Returns whether the main thread of our child has exited.
 bool IsZombieChild(pid_t child) {
   const std::string text = ReadProcFile(fmt::format("/proc/{}/stat", child));
@@ -147,10 +152,7 @@ int Keeper::AwaitWorker() {
 
 // SIGKILL of a working process says nothing about its program, so that does not count as a crash.
 bool Keeper::ShouldRestart(int status) {
-  pollfd connection{connection_.get(), 0, 0};
-  const bool has_ended = ::poll(&connection, 1, 0) == 1;
-  if (!connection_.is_open() || !state_.is_open() || has_ended || is_ending_) return false;
-  if (!WIFSIGNALED(status) || EndsMount(WTERMSIG(status))) return false;
+  if (!state_.is_open() || !WIFSIGNALED(status) || EndsMount(WTERMSIG(status))) return false;
   const BootTime now = SystemClock().Now();
   std::erase_if(crashes_, [now](BootTime crash) { return now - crash > kCrashCountTime; });
   if (WTERMSIG(status) != SIGKILL) crashes_.push_back(now);
@@ -164,10 +166,12 @@ bool Keeper::ShouldRestart(int status) {
 
 bool Keeper::Restart(int signal) {
   has_served_ = false;
+  if (IsDisconnectedAt(connection_.get())) connection_ = Descriptor();
   while ((worker_ = ::fork()) < 0) {  // The host may be out of memory.
     if (++failed_recoveries_ >= kMaxCrashes) return false;
     ::sleep(1);
   }
+  if (worker_ > 0 && is_ending_) ::sigqueue(worker_, SIGTERM, {});
   if (worker_ > 0) return true;
   for (const Descriptor* passed : {&connection_, &state_}) ::fcntl(passed->get(), F_SETFD, 0);
   const std::string crash = fmt::format("{} {} {}", signal, connection_.get(), state_.get());
@@ -195,9 +199,7 @@ void Keeper::Run() {
     TakePackets();
     if (ShouldRestart(status) && Restart(WTERMSIG(status))) continue;
     // The threads of a dead worker may keep the connection open, and its callers waiting.
-    pollfd connection{connection_.get(), 0, 0};
-    if (connection_.is_open() && ::poll(&connection, 1, 0) == 0)
-      std::ofstream(abort_file_) << "1" << std::flush;
+    if (!IsDisconnectedAt(connection_.get())) std::ofstream(abort_file_) << "1" << std::flush;
     ExitLike(status);
   }
 }
@@ -251,6 +253,15 @@ void EntrustToKeeper(int connection, int state, const std::string& abort_file) {
 
 void DismissKeeper() {
   TellKeeper({kDismissalPacket}, {});
+}
+
+bool IsEndDue(const Crash& crash) {
+  sigset_t pending;
+  ::sigpending(&pending);
+  for (const int signal : {SIGTERM, SIGINT, SIGHUP}) {
+    if (sigismember(&pending, signal) == 1) return true;
+  }
+  return IsDisconnectedAt(crash.connection);
 }
 
 std::optional<Crash> ReceiveCrash() {

@@ -22,16 +22,18 @@ Status StartKeeper(char** arguments, bool is_detached, int descriptor_to_close);
 void OutliveKeeper();
 // From now on, the keeper answers a crash by running this program with this state.
 void EntrustToKeeper(int connection, int state, const std::string& abort_file);
-// The mount is ending, so the keeper lets go of it.
+// The keeper closes its descriptor of the connection. A later crash is still reported.
 void DismissKeeper();
 
 struct Crash {
   int signal = 0;
-  int connection = -1;  // libfuse closes it.
+  int connection = -1;  // libfuse closes it. It is -1 if the mount has ended.
   Descriptor state;
 };
 // Returns what the keeper has passed on, if this process follows a crash. The signals that end a
 // mount are blocked then. Call it before any thread exists.
 std::optional<Crash> ReceiveCrash();
+// Returns whether the mount was told to end, or has been unmounted.
+bool IsEndDue(const Crash& crash);
 
 }  // namespace cairn::fuse

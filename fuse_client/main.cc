@@ -9,6 +9,7 @@
 
 #include "common/allocator.h"
 #include "common/await.h"
+#include "common/cancellation.h"
 #include "common/exit_code.h"
 #include "common/logging.h"
 #include "common/mutex_checks.h"
@@ -310,6 +311,24 @@ Status TakeOver(const CommandLine& line, v1::MountHandover saved) {
                         records.get());
 }
 
+// A hard mount waits for its cluster without limit.
+template <typename Call>
+auto UntilEndIsDue(const fuse::Crash& crash, const Call& call) {
+  const auto cancellation = std::make_shared<Cancellation>();
+  absl::Notification finished;
+  Thread watch("mount-recovery", [&] {
+    while (!AwaitUntil(finished, Deadline::After(std::chrono::milliseconds(200)))) {
+      if (fuse::IsEndDue(crash)) cancellation->Cancel();
+    }
+  });
+  Cancellation::BindToThread(cancellation);
+  auto result = call();
+  Cancellation::BindToThread(nullptr);
+  finished.Notify();
+  watch.Join();
+  return result;
+}
+
 Status Recover(CommandLine line, fuse::Crash crash) {
   // A path that leads through the mount would block for ever, because nobody serves that yet.
   constexpr unsigned kSecondsToReadSettings = 10;
@@ -332,10 +351,22 @@ Status Recover(CommandLine line, fuse::Crash crash) {
             line.launch.mount_point(), crash.signal, getpid());
   const auto records = StartRecords();
   fuse::RequestMeter meter;
-  ASSIGN_OR_RETURN(MountedFileSystem::Inherited inherited,
-                   MountedFileSystem::Recover(
-                       arguments.mount, [&meter] { return meter.Report(); }, crashed.state,
-                       crashed.work, records.get()));
+  *crashed.work.mutable_directories() =
+      fuse::ListKnownDirectories(crashed.state, arguments.mount.place.directory);
+  const auto recover = [&] {
+    return MountedFileSystem::Recover(
+        arguments.mount, [&meter] { return meter.Report(); }, crashed.state, crashed.work,
+        records.get());
+  };
+  ASSIGN_OR_RETURN(MountedFileSystem::Inherited inherited, UntilEndIsDue(crash, recover));
+  if (crash.connection < 0) {  // Only the report of the losses is left to do.
+    return ServeAndFinish(std::move(inherited.file_system), arguments, meter,
+                          [&inherited](MountedFileSystem& files, fuse::MountEnd&) {
+                            files.ContinueInherited();
+                            inherited.files.clear();
+                            return OkStatus();
+                          });
+  }
   takeover.crashed = std::move(crashed);
   return ServeInherited(line, arguments, meter, std::move(inherited), std::move(takeover),
                         records.get());

@@ -16,4 +16,7 @@ inline constexpr uint32_t kQuotaRules = 2;
 
 inline constexpr uint32_t kKnownRules = kQuotaRules;
 
+// A crashed mount lists at most so many in CloseSessionRequest.intact_files.
+inline constexpr uint32_t kMaxIntactFiles = 16384;
+
 }  // namespace cairn

@@ -246,7 +246,7 @@ void DiagnoseSlowServers(const v1::MountReport& report, DoctorFindings& findings
 void DiagnoseRefusals(const v1::MountReport& report, DoctorFindings& findings) {
   if (report.is_halted()) {
     findings.push_back(
-        {"MOUNT_HALTED", "The mount rejects all changes because it lost writes with its session.",
+        {"MOUNT_HALTED", "The mount rejects changes because it lost writes with its session.",
          "Its log names the files. Check them, then run 'cairn resume' on the mount point."});
   }
   if (report.total().quota_errors() > 0 ||

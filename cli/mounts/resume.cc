@@ -34,8 +34,10 @@ Result<bool> AskMountToResume(const std::string& mount_point) {
   if (answer == kWasHalted) return true;
   if (answer == 0 || answer == ENOTTY) return false;  // An older mount never halts.
   if (answer == EPERM) {
-    return Fail(ErrorCode::kPermission, "only root and the user who mounted {} may resume it",
-                mount_point);
+    return Fail(
+        ErrorCode::kPermission,
+        "only root, the user who mounted {}, and users whom a crash has halted may resume it",
+        mount_point);
   }
   return Fail(Status::FromErrno(answer, "resume " + mount_point));
 }
@@ -51,7 +53,7 @@ Result<ExitCode> ResumeMount(const ResumeOptions& options, const Console& consol
   if (options.json) {
     PrintJson({{"mount_point", Printable(mount_point)}, {"was_halted", was_halted}}, console);
   } else if (was_halted) {
-    console.out << "the mount accepts changes again; its log lists the lost changes\n";
+    console.out << "the mount accepts your changes again; its log lists the lost changes\n";
   } else {
     console.out << "the mount was not halted\n";
   }

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -75,8 +76,9 @@ class Session {
   void Describe(v1::SavedSession& saved);
   // One of these two follows Restore(). The first tells the leader which files are open.
   Status Reclaim(SessionId session, Deadline deadline);
-  // Has the session fenced, and takes a new client id.
+  // Takes a new client id. Fence() must follow.
   void Abandon(SessionId session);
+  void Fence(SessionId session, const std::set<InodeId>& intact_files);
   HaltedUsers& halted_users() { return halted_users_; }
 
   SessionId Current() const;  // Returns 0 while there is no session.

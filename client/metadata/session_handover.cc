@@ -1,5 +1,6 @@
 // Saves and restores the session and its parts for a handover (decision 0072).
 #include <chrono>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "client/metadata/transactions.h"
 #include "common/cluster_version.h"
 #include "common/hash.h"
+#include "namespace/mount_rules.h"
 #include "rpc/handover_fields.h"
 
 namespace cairn::client {
@@ -77,18 +79,22 @@ Status Session::Reclaim(SessionId session, Deadline deadline) {
 }
 
 void Session::Abandon(SessionId session) {
-  constexpr Duration kCloseTime = std::chrono::seconds(5);
   {
     const absl::MutexLock lock(&mu_);
     client_id_ = RandomHex(16);
     check_soon_ = true;
   }
   Lost(session);
+}
+
+void Session::Fence(SessionId session, const std::set<InodeId>& intact_files) {
+  constexpr Duration kCloseTime = std::chrono::seconds(5);
   // An older leader would not fence it. The session then ends like that of any silent mount.
   if (session == SessionId() || cluster_version_ < kSharedHostsClusterVersion) return;
   v1::CloseSessionRequest request;
   request.set_session(session.value);
   request.set_has_crashed(true);
+  SaveInodes(intact_files | std::views::take(kMaxIntactFiles), request.mutable_intact_files());
   std::ignore = leader_->Fetch<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, request,
                                                          Deadline::After(kCloseTime));
 }

@@ -193,7 +193,7 @@ cairn_cluster_test(mount_kinds full 2)
 cairn_cluster_test(mount_upgrade_timed full ALONE SCRIPT mount_upgrade CASES
   the_pause_is_short_with_ten_thousand_open_files)
 cairn_cluster_test(mount_upgrade ci 2 SCALES)
-cairn_cluster_test(mount_crash ci 2 SCALES)
+cairn_cluster_test(mount_crash ci 1 SCALES)
 cairn_cluster_test(umount full 2)
 
 # network/

@@ -1,13 +1,14 @@
 """What happens to the servers. Each fault ends by itself, and says which errors it explains."""
 
 import itertools
+import os
 import random
 import signal
 import time
 from collections.abc import Callable, Iterator
 
 from chunk_files import chunk_files
-from harness import run
+from harness import run, worker_of
 from loop_disks import take_all_room
 from machines import ServerHost
 from recovery import NOTICES, await_healthy, eventually
@@ -24,7 +25,8 @@ class Faults:
     """One fault at a time. Servers are started again within the timeout of the mounts."""
 
     NAMES = ("restart", "power_cut", "full_disk", "replacement", "crash", "blackout", "partition",
-             "freeze", "slow_link", "long_outage", "pool_change", "relayout", "mount_upgrade")
+             "freeze", "slow_link", "long_outage", "pool_change", "relayout", "mount_upgrade",
+             "mount_crash")
 
     def __init__(self, cluster: TeamCluster, report: Report, seed: int,
                  keeps_moving: bool = False) -> None:
@@ -117,6 +119,15 @@ class Faults:
             point = self._cluster.root / mount.name
             self._report.log("  " + run(self._cluster.bin / "cairn", "mount", "--upgrade",
                                         point).stdout.strip())
+
+    def mount_crash(self) -> None:
+        """The workloads go on at once, while the mounts recover."""
+        with self._report.between_steps():
+            for mount in MOUNTS:
+                # It fails for earlier losses, which the audit judges.
+                run(self._cluster.bin / "cairn", "sync", self._cluster.root / mount.name,
+                    check=False)
+                os.kill(worker_of(self._cluster.processes[mount.name].pid), signal.SIGKILL)
 
     def partition(self) -> None:
         self._cluster.network.cut(self._choose_host().name)

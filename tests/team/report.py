@@ -33,6 +33,9 @@ class Report:
         self._explanations: list[Explanation] = []
         self._fault_ends: dict[str, float] = {}
         self._outage = ("", math.inf)
+        self._steps_changed = threading.Condition()
+        self._running_steps = 0
+        self._holds_steps = False
 
     def log(self, text: str) -> None:
         print(f"{time.strftime('%T')} {text}\n", end="", flush=True)
@@ -54,6 +57,30 @@ class Report:
         self.fault_phases += 1
         self._fault_ends[fault] = time.monotonic()
         self.count("faults", fault)
+
+    @contextlib.contextmanager
+    def stepping(self) -> Iterator[None]:
+        with self._steps_changed:
+            self._steps_changed.wait_for(lambda: not self._holds_steps)
+            self._running_steps += 1
+        try:
+            yield
+        finally:
+            with self._steps_changed:
+                self._running_steps -= 1
+                self._steps_changed.notify_all()
+
+    @contextlib.contextmanager
+    def between_steps(self) -> Iterator[None]:
+        """No workload runs a step or a check during the block."""
+        with self._steps_changed:
+            self._holds_steps = True
+            self._steps_changed.wait_for(lambda: self._running_steps == 0)
+            try:
+                yield
+            finally:
+                self._holds_steps = False
+                self._steps_changed.notify_all()
 
     @contextlib.contextmanager
     def explaining(self, errors: str, below: str = "/") -> Iterator[None]:

@@ -39,7 +39,8 @@ class Worker:
         self._last_starts.append(began)
         self._was_excused = False
         try:
-            self.workload.step(self._steps)
+            with self._report.stepping():
+                self.workload.step(self._steps)
             self._report.count("steps", name)
         except (Exception, SystemExit) as error:
             self._judge(error, began)
@@ -55,9 +56,10 @@ class Worker:
         if self._is_broken:
             return
         try:
-            if is_cold:
-                self.workload.evict_pages()
-            self.workload.verify()
+            with self._report.stepping():
+                if is_cold:
+                    self.workload.evict_pages()
+                self.workload.verify()
         except (Exception, SystemExit) as error:
             self._judge(error, step_began=None)
 

@@ -8,6 +8,7 @@
 #include "common/logging.h"
 #include "metaserver/api/metadata/pipeline.h"
 #include "metaserver/machine/rows/reach.h"
+#include "namespace/mount_rules.h"
 #include "namespace/rows/rows.h"
 
 namespace cairn {
@@ -142,11 +143,15 @@ void HandleCloseSession(
     const HandlerParts& parts,
     const PendingRequest<v1::CloseSessionRequest, v1::CloseSessionResponse>& call) {
   if (call.request().has_crashed()) {
-    return parts.keeper.ShutOut(call.session(), [call](const Status& status) {
+    const auto& intact = call.request().intact_files();
+    if (std::cmp_greater(intact.size(), kMaxIntactFiles))
+      return call.Fail(Status(ErrorCode::kTooLarge, "the request lists too many files"));
+    const auto done = [call](const Status& status) {
       if (!status.ok()) return call.Fail(status);
       LOG_WARN("session of a crashed mount closed session={}", call.session());
       call.Reply({});
-    });
+    };
+    return parts.keeper.CloseCrashed(call.session(), {intact.begin(), intact.end()}, done);
   }
   v1::Command command;
   command.mutable_close_session()->set_session(call.session().value);

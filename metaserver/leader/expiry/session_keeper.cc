@@ -125,8 +125,11 @@ void SessionKeeper::RestoreLeases(Term term) {
   }
 }
 
-void SessionKeeper::ShutOut(SessionId session, std::function<void(const Status&)> done) {
+void SessionKeeper::CloseCrashed(SessionId session, const std::vector<uint64_t>& intact_files,
+                                 std::function<void(const Status&)> done) {
   v1::Command command;
+  *command.mutable_close_session()->mutable_intact_files() = {intact_files.begin(),
+                                                              intact_files.end()};
   command.mutable_close_session()->set_session(session.value);
   command.mutable_close_session()->set_fence(true);
   proposer_.Propose(std::move(command), [this, session, done = std::move(done)](const auto& ended) {

@@ -36,7 +36,12 @@ class SessionKeeper {
 
   // Ends a session although its mount may be alive. What it held passes on when every chunkserver
   // knows that (rule L1).
-  void ShutOut(SessionId session, std::function<void(const Status&)> done);
+  void ShutOut(SessionId session, std::function<void(const Status&)> done) {
+    CloseCrashed(session, {}, std::move(done));
+  }
+  // The same for a mount that knows which of its files are intact (decision 0073).
+  void CloseCrashed(SessionId session, const std::vector<uint64_t>& intact_files,
+                    std::function<void(const Status&)> done);
   // The session has closed itself. If it had been shut out before, its fence still has to pass.
   void OnClosed(SessionId session);
   // Shuts out the sessions that were not heard for a life. Call it about once a second.

@@ -97,6 +97,10 @@ uint32_t VersionFor(const v1::OpenSessionCommand& open) {
   return plain ? kFirstClusterVersion : kExportsVersion;
 }
 
+uint32_t VersionFor(const v1::CloseSessionCommand& close) {
+  return close.intact_files().empty() ? kFirstClusterVersion : kSharedHostsClusterVersion;
+}
+
 Result<v1::Outcome> RunAccessTimes(const v1::Command& command, MetadataTransaction& txn) {
   return CommitAccessTimes(command.commit_access_times(), txn);
 }
@@ -209,7 +213,8 @@ CommandTraits TraitsOfServerCommand(const v1::Command& c) {
                                            kNoFreeze);
 
     // These free room.
-    case C::kCloseSession:      return Row(CloseSession, 1, kNone, kNoQuota, kNoFreeze);
+    case C::kCloseSession:      return Row(CloseSession, VersionFor(c.close_session()), kNone,
+                                           kNoQuota, kNoFreeze);
     case C::kRecoverAppends:    return Row(RecoverAppends, kFewerCommitsClusterVersion, kNone,
                                            kNoQuota, kNoFreeze);
     case C::kCancelLock:        return Row(CancelLock, 1, kNone, kNoQuota, kNoFreeze,

@@ -1,5 +1,7 @@
 #include <algorithm>
 #include <optional>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "common/cluster_version.h"
@@ -168,7 +170,11 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   RETURN_IF_ERROR(txn.EraseAll(schema::DelegationPrefix(id)));
   RETURN_IF_ERROR(EraseAllowances(id, txn));
   RETURN_IF_ERROR(CutItsFiles(id, written, txn));
-  RETURN_IF_ERROR(MarkUnfinishedOutputs(id, written, txn));
+  const auto& listed = command.close_session().intact_files();
+  const std::set<uint64_t> intact(listed.begin(), listed.end());
+  std::vector<InodeId> suspects = written;
+  std::erase_if(suspects, [&intact](InodeId file) { return intact.contains(file.value); });
+  RETURN_IF_ERROR(MarkUnfinishedOutputs(id, std::move(suspects), txn));
   RETURN_IF_ERROR(ReleaseOrphans(id, txn));
   RETURN_IF_ERROR(EndLocks(id, command.close_session().fence(), command, outcome, txn));
   return outcome;

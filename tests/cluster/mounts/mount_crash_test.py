@@ -11,8 +11,9 @@ import subprocess
 import sys
 import time
 
-from harness import binaries, cluster, is_running, main, run, scaled, wait_until, worker_of
+from harness import binaries, cluster, is_running, main, run, scaled, stopped, wait_until, worker_of
 from mounts.accepted_writes_test import extra_mount, lost_paths
+from mounts.hang_test import start, threads_of
 from mounts.mount_upgrade_test import cairn, is_locked, locks, program, sessions, upgrade
 
 ADA, BEN, CLEO = 54321, 54322, 54323
@@ -187,6 +188,32 @@ def a_loss_is_named_and_halts_only_the_users_that_it_concerns():
         assert marked.split() == [str(c.mounts[1] / "copy")], marked
 
 
+def a_user_who_has_synced_goes_on_after_the_loss_of_another():
+    changes = {"extended": "os.pwrite({}, b'x' * 5000, 100_000)", "cut": "os.ftruncate({}, 10)",
+               "touched": "os.utime({}, (1, 1))", "overwritten": "os.pwrite({}, b'x', 0)"}
+    with (cluster(meta=1, chunkservers=1, copies=1) as c, program(c.mount) as ada,
+          program(c.mount) as root):
+        (c.mount / "lost").touch()
+        (c.mount / "lost").chmod(0o666)
+        become(ada, ADA)
+        c.root.chmod(0o755)
+        ada.do("(lost := at('lost', os.O_WRONLY))")
+        for name in changes:
+            root.do(f"({name} := at('{name}', os.O_RDWR | os.O_CREAT))",
+                    f"os.write({name}, b'.' * 100_000)", f"os.fsync({name})")
+        root.do("(pages := mmap.mmap(overwritten, 0))")
+        for name, change in changes.items():
+            root.do(change.format(name), f"os.fdatasync({name})")
+        c.pause("chunk", 1)
+        ada.do("os.write(lost, b'x' * 100_000)")
+        os.kill(c.pid("client1"), signal.SIGKILL)
+        c.resume("chunk", 1)
+        assert root.ask("pages[:2]") == "b'x.'" and root.ask("os.write(cut, b'x')") == "EIO"
+        cairn("resume", c.mount)
+        for name in changes:
+            root.do(f"os.pwrite({name}, b'after', 0)", f"os.fsync({name})")
+
+
 def lost_changes_of_names_are_named():
     with cluster(meta=1) as c, program(c.mount) as maker:
         (c.mount / "work").mkdir()
@@ -278,6 +305,35 @@ def a_job_a_watch_and_a_frozen_file_carry_on():
         assert reader.ask("os.pread(frozen, 1, 99_999)") == "b'1'"
 
 
+def a_worker_that_cannot_exit_is_replaced():
+    """It stays in the kernel until its successor has answered the append that locks a page."""
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c:
+        pid = c.pid("client1")
+        appenders = [start("dd", "if=/dev/zero", f"of={mount}/log", "bs=310", "conv=notrunc",
+                           "oflag=append,dsync") for mount in c.mounts]
+
+        def is_blocked():
+            time.sleep(0.1)
+            return any(thread.endswith("D") for thread in threads_of(pid))
+
+        def kill_if_blocked():
+            with stopped(c.pid("client2")):
+                blocked = is_blocked() and is_blocked()
+                if blocked:
+                    os.kill(pid, signal.SIGKILL)
+                return blocked
+
+        try:
+            wait_until(kill_if_blocked, 60, "an invalidation to block")
+            assert appenders[0].wait(60) == 1
+            wait_until(lambda: not threads_of(pid), 20, "the worker to exit")
+            assert os.listdir(c.mount) == ["log"]
+        finally:
+            for appender in appenders:
+                appender.kill()
+                appender.wait()
+
+
 def keeper_of(pid):
     return int(run("ps", "-o", "ppid=", "-p", pid).stdout)
 
@@ -323,6 +379,30 @@ def the_keeper_ends_with_the_mount_and_is_not_needed():
                 assert (c.mount / signalled).stat().st_size == 3_000_000
 
 
+def a_crash_during_the_last_flush_is_reported_with_whole_paths():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        (c.mount / "deep/down").mkdir(parents=True)
+        for name in ("unmounted", "signalled"):
+            with extra_mount(c, "rw") as (point, pid), program(point) as writer:
+                keeper = keeper_of(pid)
+                writer.do(f"os.chdir('{point}/deep/down')")
+                os.kill(pid, signal.SIGKILL)
+                writer.do("os.listdir()")
+                pid = worker_of(keeper)
+                with stopped(c.pid("chunk1")):
+                    writer.do(f"open('{name}', 'wb').write(b'.' * 200_000)", "os.chdir('/')")
+                    if name == "unmounted":
+                        run("umount", "-l", "-i", point)
+                    else:
+                        os.kill(keeper, signal.SIGTERM)
+                    wait_until(lambda: str(point) not in pathlib.Path("/proc/mounts").read_text(),
+                               30, "the mount to go")
+                    os.kill(pid, signal.SIGKILL)
+                    wait_until(lambda name=name: f"/deep/down/{name}" in lost_paths(c), 60,
+                               "the event")
+                wait_until(lambda keeper=keeper: not is_running(keeper), 60, "the keeper to end")
+
+
 def nothing_hangs_while_the_cluster_is_away():
     with cluster(meta=1, chunkservers=1, copies=1) as c:
         (c.mount / "file").write_bytes(b"kept")
@@ -335,10 +415,32 @@ def nothing_hangs_while_the_cluster_is_away():
             wait_until(lambda: reader.ask("os.pread(file, 4, 0)") == "b'kept'", 60, "the file")
 
 
+def a_hard_mount_keeps_its_lock_through_an_outage_and_can_be_ended():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        (c.mount / "file").write_bytes(b"kept")
+        with extra_mount(c, "hard,timeout=1") as (point, pid), program(point) as holder:
+            keeper = keeper_of(pid)
+            holder.do("(file := at('file', os.O_RDWR))", "fcntl.flock(file, fcntl.LOCK_EX)")
+            assert is_locked(c.mount / "file")
+            with stopped(c.pid("meta1")):
+                os.kill(pid, signal.SIGKILL)
+                time.sleep(6)  # The kernel's caches expire, and then the timeout.
+            holder.do("os.pwrite(file, b'K', 0)", "os.fsync(file)")
+            assert is_locked(c.mount / "file")
+            with stopped(c.pid("meta1")):
+                os.kill(worker_of(keeper), signal.SIGKILL)
+                run("umount", "-f", "--no-canonicalize", "-i", point, check=False)
+                wait_until(lambda: not is_running(keeper), 60, "the mount to end")
+
+
 if __name__ == "__main__":
     main(without_uncommitted_work_programs_see_only_a_pause,
          a_loss_is_named_and_halts_only_the_users_that_it_concerns, lost_changes_of_names_are_named,
          kills_of_a_mount_that_only_reads_keep_its_lock,
          every_write_is_there_once_or_its_file_is_named, a_job_a_watch_and_a_frozen_file_carry_on,
+         a_worker_that_cannot_exit_is_replaced,
          a_mount_that_keeps_crashing_or_has_damaged_state_ends,
-         the_keeper_ends_with_the_mount_and_is_not_needed, nothing_hangs_while_the_cluster_is_away)
+         the_keeper_ends_with_the_mount_and_is_not_needed, nothing_hangs_while_the_cluster_is_away,
+         a_crash_during_the_last_flush_is_reported_with_whole_paths,
+         a_user_who_has_synced_goes_on_after_the_loss_of_another,
+         a_hard_mount_keeps_its_lock_through_an_outage_and_can_be_ended)
