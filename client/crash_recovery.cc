@@ -76,13 +76,7 @@ Result<std::vector<OpenFilePtr>> CrashRecovery::Run() {
   if (is_resumed_) EndIntentsOfClosedFiles();
   if (!is_resumed_ && !is_leader_away) mount_.session.Fence(session_, ListIntactFiles());
   for (const InodeId inode : held_) mount_.session.Release(session_, inode);
-  for (const uint32_t user : users_with_losses_) {
-    mount_.session.halted_users().OnLoss(user);
-    LOG_ERROR(
-        "changes were lost in a crash, so further changes by this user and by root fail with EIO; "
-        "check what was lost, then run `cairn resume MOUNTPOINT` uid={}",
-        user);
-  }
+  for (const uint32_t user : users_with_losses_) mount_.session.halted_users().OnLoss(user);
   return files;
 }
 
@@ -194,7 +188,8 @@ Status CrashRecovery::ResumeSession() {
     if (!is_leased && !record.saved().is_held()) continue;
     mount_.session.opens().Retain(held_.emplace_back(InodeOfRecord(record)));
   }
-  mount_.metadata.delegation().OnRecall(InodeId());  // It may have had a delegation.
+  // It may have a delegation. The leader would refuse the release from a mount that can have none.
+  if (state_.has_queue()) mount_.metadata.delegation().OnRecall(InodeId());
   for (Backoff backoff;;) {
     Status status = mount_.session.Reclaim(session_, deadline);
     if (status.ok()) status = FetchOpenFiles(Earlier(deadline, kLongestFetch));

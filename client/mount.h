@@ -329,7 +329,9 @@ class Mount final : public MountedFileSystem {
     std::call_once(end_once_, [this] { EndSession(); });
   }
   Status StopQueueingChanges() override {
-    return delegation_.Disable(Deadline::After(command_timeout_));
+    Status stopped = delegation_.Disable(Deadline::After(command_timeout_));
+    recorder_.UpdateSession();
+    return stopped;
   }
   bool IsKnownOwner(uint32_t uid, InodeId inode) override {
     const std::optional<v1::Attributes> leased = cache_.FindAttributes(inode);

@@ -10,6 +10,7 @@
 #include "fuse_client/directory_stream.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/open_handle.h"
+#include "rpc/handover_fields.h"
 
 namespace cairn::fuse {
 namespace {
@@ -67,6 +68,7 @@ void RestoreCrashedMount(const CrashedMount& crashed, const std::vector<OpenFile
   mount.link->nodes().Restore(nodes);
   v1::SavedScopes scopes;
   *scopes.mutable_scopes() = state.scopes();
+  scopes.set_writes(static_cast<uint64_t>(SaveTime(SystemClock().Now())));  // Beyond all recorded.
   mount.scopes.Restore(scopes);
   std::deque<InheritedRequest> requests(crashed.repeated.begin(), crashed.repeated.end());
   requests.push_front({state.connection().init_request()});

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <set>
 #include <string_view>
 #include <tuple>
@@ -18,8 +19,10 @@
 namespace cairn::fuse {
 namespace {
 
-// A request that is in flight in so many crashes may be their cause.
-constexpr uint32_t kCrashesOfFailedRequest = 2;
+// A request that is in flight in two crashes may be their cause. A kill says less about it.
+constexpr uint32_t kSuspicionOfKill = 1;
+constexpr uint32_t kSuspicionOfCrash = 5;
+constexpr uint32_t kSuspicionOfFailedRequest = 2 * kSuspicionOfCrash;
 
 template <typename Body>
 Body CopyBody(std::string_view message) {
@@ -75,7 +78,7 @@ bool IsUnansweredAt(int connection, uint64_t request) {
 
 }  // namespace
 
-CrashedMount SortRequests(v1::CrashState state,
+CrashedMount SortRequests(v1::CrashState state, int signal,
                           const std::function<bool(uint64_t)>& is_unanswered) {
   CrashedMount crashed;
   RequestSlots::Contents slots = RequestSlots::Parse(state);
@@ -89,8 +92,9 @@ CrashedMount SortRequests(v1::CrashState state,
       continue;
     }
     unanswered.insert(header.unique);
+    request.suspicion += signal == SIGKILL ? kSuspicionOfKill : kSuspicionOfCrash;
     const bool is_suspect =
-        request.crashes >= kCrashesOfFailedRequest && !IsAlwaysRepeated(header.opcode);
+        request.suspicion >= kSuspicionOfFailedRequest && !IsAlwaysRepeated(header.opcode);
     if (header.opcode == FUSE_IOCTL && IsChange(request.message)) {
       crashed.failed_calls.push_back(header.unique);
     } else if (IsChange(request.message) || request.message.size() < header.len || is_suspect) {
@@ -124,12 +128,12 @@ CrashedMount SortRequests(v1::CrashState state,
   return crashed;
 }
 
-Result<CrashedMount> LoadCrashedMount(int state, int connection) {
+Result<CrashedMount> LoadCrashedMount(int state, int connection, int signal) {
   v1::CrashState records;
   RETURN_IF_ERROR(RecordStore::Load(state, records));
   if (!records.has_launch() || !records.has_connection() || !records.has_session())
     return Fail(ErrorCode::kCorruption, "the state of the crashed mount is incomplete");
-  return SortRequests(std::move(records), std::bind_front(IsUnansweredAt, connection));
+  return SortRequests(std::move(records), signal, std::bind_front(IsUnansweredAt, connection));
 }
 
 void FailInterruptedRequests(const CrashedMount& crashed, int connection) {

@@ -20,8 +20,9 @@ struct CrashedMount {
 };
 
 // `is_unanswered` tells whether the kernel still waits for the reply to a request.
-CrashedMount SortRequests(v1::CrashState state, const std::function<bool(uint64_t)>& is_unanswered);
-Result<CrashedMount> LoadCrashedMount(int state, int connection);
+CrashedMount SortRequests(v1::CrashState state, int signal,
+                          const std::function<bool(uint64_t)>& is_unanswered);
+Result<CrashedMount> LoadCrashedMount(int state, int connection, int signal);
 
 // REQUIRES: the losses are recorded, so that a caller that goes on finds the mount halted.
 void FailInterruptedRequests(const CrashedMount& crashed, int connection);

@@ -17,14 +17,13 @@
 #include <deque>
 #include <fstream>
 #include <sstream>
-#include <tuple>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "common/clock.h"
 #include "common/logging.h"
 #include "common/proc_file.h"
-#include "common/syslog_sink.h"
 #include "rpc/packet.h"
 
 namespace cairn::fuse {
@@ -32,7 +31,7 @@ namespace {
 
 // A worker of any later release must be able to use these.
 constexpr char kKeeperVariable[] = "CAIRN_KEEPER_FD";
-constexpr char kCrashVariable[] = "CAIRN_CRASH";  // "SIGNAL CONNECTION STATE"
+constexpr char kCrashVariable[] = "CAIRN_CRASH";  // "SIGNAL CONNECTION STATE HAS_GIVEN_UP"
 constexpr char kConnectionPacket = 'C';           // With the connection, and its abort file.
 constexpr char kStatePacket = 'S';                // With the program and the state.
 constexpr char kDismissalPacket = 'D';
@@ -71,10 +70,8 @@ bool IsZombieChild(pid_t child) {
 // Confined to one thread.
 class Keeper {
  public:
-  Keeper(char** arguments, bool is_detached, pid_t worker, Descriptor own_end,
-         Descriptor worker_end)
+  Keeper(char** arguments, pid_t worker, Descriptor own_end, Descriptor worker_end)
       : arguments_(arguments),
-        is_detached_(is_detached),
         own_end_(std::move(own_end)),
         worker_end_(std::move(worker_end)),
         worker_(worker) {}
@@ -88,10 +85,10 @@ class Keeper {
   void PassSignalsOn();
   bool ShouldRestart(int status);
   bool Restart(int signal);
+  void EndConnection();
   [[noreturn]] static void ExitLike(int status);
 
   char** const arguments_;
-  const bool is_detached_;
   const Descriptor own_end_;
   const Descriptor worker_end_;
   const sigset_t awaited_ = KeeperSignals();
@@ -99,6 +96,7 @@ class Keeper {
   pid_t worker_;
   bool has_served_ = false;  // The worker has sent its own state.
   bool is_ending_ = false;
+  bool has_given_up_ = false;
   std::deque<BootTime> crashes_;
   size_t failed_recoveries_ = 0;
   Descriptor connection_;
@@ -152,16 +150,21 @@ int Keeper::AwaitWorker() {
 
 // SIGKILL of a working process says nothing about its program, so that does not count as a crash.
 bool Keeper::ShouldRestart(int status) {
-  if (!state_.is_open() || !WIFSIGNALED(status) || EndsMount(WTERMSIG(status))) return false;
+  if (!state_.is_open() || has_given_up_ || !WIFSIGNALED(status) || EndsMount(WTERMSIG(status)))
+    return false;
   const BootTime now = SystemClock().Now();
   std::erase_if(crashes_, [now](BootTime crash) { return now - crash > kCrashCountTime; });
   if (WTERMSIG(status) != SIGKILL) crashes_.push_back(now);
   failed_recoveries_ = has_served_ ? 0 : failed_recoveries_ + 1;
   if (crashes_.size() < kMaxCrashes && failed_recoveries_ < kMaxCrashes) return true;
-  std::ignore = InitLogging({.name = "cairn-fuse", .syslog = is_detached_ ? kSyslogSocket : ""});
-  LOG_ERROR("ending the mount, because its process keeps crashing crashes={} signal={}",
-            kMaxCrashes, WTERMSIG(status));
-  return false;
+  EndConnection();
+  return has_given_up_ = true;  // One more worker reports the losses.
+}
+
+// The threads of a dead worker may keep the connection open, and its callers waiting.
+void Keeper::EndConnection() {
+  if (!IsDisconnectedAt(connection_.get())) std::ofstream(abort_file_) << "1" << std::flush;
+  connection_ = Descriptor();
 }
 
 bool Keeper::Restart(int signal) {
@@ -169,12 +172,13 @@ bool Keeper::Restart(int signal) {
   if (IsDisconnectedAt(connection_.get())) connection_ = Descriptor();
   while ((worker_ = ::fork()) < 0) {  // The host may be out of memory.
     if (++failed_recoveries_ >= kMaxCrashes) return false;
-    ::sleep(1);
+    std::this_thread::sleep_for(std::chrono::seconds(1));
   }
   if (worker_ > 0 && is_ending_) ::sigqueue(worker_, SIGTERM, {});
   if (worker_ > 0) return true;
   for (const Descriptor* passed : {&connection_, &state_}) ::fcntl(passed->get(), F_SETFD, 0);
-  const std::string crash = fmt::format("{} {} {}", signal, connection_.get(), state_.get());
+  const std::string crash =
+      fmt::format("{} {} {} {:d}", signal, connection_.get(), state_.get(), has_given_up_);
   ::setenv(kCrashVariable, crash.c_str(), 1);  // NOLINT(concurrency-mt-unsafe)
   ::fexecve(program_.get(), arguments_, environ);
   std::_Exit(EXIT_FAILURE);
@@ -198,8 +202,7 @@ void Keeper::Run() {
     const int status = AwaitWorker();
     TakePackets();
     if (ShouldRestart(status) && Restart(WTERMSIG(status))) continue;
-    // The threads of a dead worker may keep the connection open, and its callers waiting.
-    if (!IsDisconnectedAt(connection_.get())) std::ofstream(abort_file_) << "1" << std::flush;
+    EndConnection();
     ExitLike(status);
   }
 }
@@ -238,7 +241,7 @@ Status StartKeeper(char** arguments, bool is_detached, int descriptor_to_close) 
     for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
       ::dup2(null.get(), stream);
   }
-  Keeper(arguments, is_detached, worker, std::move(own_end), Descriptor(ends[1])).Run();
+  Keeper(arguments, worker, std::move(own_end), Descriptor(ends[1])).Run();
 }
 
 void OutliveKeeper() {
@@ -270,10 +273,11 @@ std::optional<Crash> ReceiveCrash() {
   int signal = 0;
   int connection = -1;
   int state = -1;
-  std::istringstream(text) >> signal >> connection >> state;
+  bool has_given_up = false;
+  std::istringstream(text) >> signal >> connection >> state >> has_given_up;
   ::unsetenv(kCrashVariable);  // NOLINT(concurrency-mt-unsafe)
   for (const int passed : {connection, state}) ::fcntl(passed, F_SETFD, FD_CLOEXEC);
-  return Crash{signal, connection, Descriptor(state)};
+  return Crash{signal, connection, Descriptor(state), has_given_up};
 }
 
 }  // namespace cairn::fuse

@@ -29,6 +29,7 @@ struct Crash {
   int signal = 0;
   int connection = -1;  // libfuse closes it. It is -1 if the mount has ended.
   Descriptor state;
+  bool has_given_up = false;  // The keeper has ended the mount, because it keeps crashing.
 };
 // Returns what the keeper has passed on, if this process follows a crash. The signals that end a
 // mount are blocked then. Call it before any thread exists.

@@ -336,7 +336,7 @@ Status Recover(CommandLine line, fuse::Crash crash) {
   RETURN_IF_ERROR(
       InitLogging({.name = "cairn-fuse", .syslog = line.foreground ? "" : kSyslogSocket}));
   ASSIGN_OR_RETURN(fuse::CrashedMount crashed,
-                   fuse::LoadCrashedMount(crash.state.get(), crash.connection));
+                   fuse::LoadCrashedMount(crash.state.get(), crash.connection, crash.signal));
   crash.state = Descriptor();
   fuse::Takeover takeover;
   line.launch = *takeover.saved.mutable_launch() = crashed.state.launch();
@@ -345,10 +345,11 @@ Status Recover(CommandLine line, fuse::Crash crash) {
   takeover.saved.set_failure("it has crashed");
   ASSIGN_OR_RETURN(MountArguments arguments, PrepareTakeover(line));
   if (arguments.log.file.starts_with(line.launch.mount_point() + "/")) arguments.log.file.clear();
-  RETURN_IF_ERROR(StartSuccessor(arguments));
+  const Status started = StartSuccessor(arguments);
   ::alarm(0);
   LOG_ERROR("the mount's process has crashed, recovering mount_point={} signal={} pid={}",
             line.launch.mount_point(), crash.signal, getpid());
+  RETURN_IF_ERROR(started);
   const auto records = StartRecords();
   fuse::RequestMeter meter;
   *crashed.work.mutable_directories() =
@@ -361,10 +362,11 @@ Status Recover(CommandLine line, fuse::Crash crash) {
   ASSIGN_OR_RETURN(MountedFileSystem::Inherited inherited, UntilEndIsDue(crash, recover));
   if (crash.connection < 0) {  // Only the report of the losses is left to do.
     return ServeAndFinish(std::move(inherited.file_system), arguments, meter,
-                          [&inherited](MountedFileSystem& files, fuse::MountEnd&) {
+                          [&](MountedFileSystem& files, fuse::MountEnd&) {
                             files.ContinueInherited();
                             inherited.files.clear();
-                            return OkStatus();
+                            if (!crash.has_given_up) return OkStatus();
+                            return Status(ErrorCode::kIoError, "its process keeps crashing");
                           });
   }
   takeover.crashed = std::move(crashed);

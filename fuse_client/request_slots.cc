@@ -17,7 +17,7 @@ namespace cairn::fuse {
 
 struct RequestSlots::Slot {
   int64_t answered;  // When it was last freed.
-  uint32_t earlier_crashes;
+  uint32_t suspicion;
   uint32_t is_long;             // The whole request has a record.
   fuse_in_header header;        // Its `unique` is 0 while the slot is free.
   std::array<char, 1920> body;  // A lookup may have a name of 1,024 bytes.
@@ -93,7 +93,7 @@ void RequestSlots::Add(const InheritedRequest& request) {
     if (slot == nullptr) return;
     request.message.copy(slot->request(), Slot::kRequestBytes);
     if (!IsAnswered(slot->header)) return;
-    slot->earlier_crashes = request.crashes;
+    slot->suspicion = request.suspicion;
     id = slot->header.unique;
     loan.Keep();
   }
@@ -119,7 +119,7 @@ void RequestSlots::OnAnswered(uint64_t request) {
   slot->answered = now;
   std::atomic_signal_fence(std::memory_order_release);
   slot->header.unique = 0;
-  slot->earlier_crashes = 0;
+  slot->suspicion = 0;
   if (std::exchange(slot->is_long, 0) != 0)
     records_->Erase(v1::CrashState::kLongRequestsFieldNumber, request);
   free_.push_back(slot);
@@ -135,7 +135,7 @@ RequestSlots::Contents RequestSlots::Parse(const v1::CrashState& state) {
     if (slot.header.unique == 0 || !IsAnswered(slot.header)) continue;
     const size_t size =
         std::clamp<size_t>(slot.header.len, sizeof(slot.header), Slot::kRequestBytes);
-    requests[slot.header.unique] = {std::string(slot.request(), size), slot.earlier_crashes + 1};
+    requests[slot.header.unique] = {std::string(slot.request(), size), slot.suspicion};
   }
   for (const std::string& message : state.long_requests()) {
     const auto request = requests.find(HeaderOf(message).unique);

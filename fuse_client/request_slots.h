@@ -21,8 +21,8 @@ namespace cairn::fuse {
 
 // A request that an earlier process has read.
 struct InheritedRequest {
-  std::string message;   // It may be only the start.
-  uint32_t crashes = 0;  // It was in flight in so many.
+  std::string message;     // It may be only the start.
+  uint32_t suspicion = 0;  // It grows with each crash in which the request is in flight.
 };
 
 // Thread-safe. Under its lock it takes only that of RecordStore.

@@ -74,7 +74,7 @@ void WriteScopes::Begin(uint64_t handle, Actor owner, bool includes_all, JobDesc
   }
   {
     const absl::MutexLock lock(&mu_);
-    Record(handle, &scope);
+    Record(handle, scope);
     scopes_[handle] = std::move(scope);
     OnScopesChanged();
   }
@@ -169,11 +169,13 @@ void WriteScopes::OnMoved(Actor mover, absl::FunctionRef<Result<Entry>()> look_u
     if (!has_mover(each)) continue;
     Scope& scope = each.second;
     std::deque<InodeId>& list = is_tree ? scope.trees : scope.moved_files;
-    if (is_tree || (is_settled_file && !scope.files.contains(inode))) list.push_back(inode);
+    const bool is_listed = is_tree || (is_settled_file && !scope.files.contains(inode));
+    if (is_listed) list.push_back(inode);
     if (list.size() > kMaxMovedInodes) list.pop_front();
     const bool is_own = scope.files.contains(inode) && scope.files.at(inode).has_new_bytes;
     if (!is_own && MayHaveUnsyncedChunks(moved->attributes)) scope.moved_recent.push_back(inode);
     if (scope.moved_recent.size() > kMaxMovedInodes) scope.moved_recent.pop_front();
+    if (is_listed || !is_own) Record(each.first, scope);
   }
   lock.Release();
   if (!is_tree) OnWritten(mover, inode, /*changes_bytes=*/false);
@@ -207,7 +209,7 @@ void WriteScopes::End(uint64_t handle) {
   absl::ReleasableMutexLock taking(&mu_);
   const auto ended = scopes_.extract(handle);
   if (ended.empty()) return;
-  Record(handle, nullptr);
+  EraseRecord(handle);
   OnScopesChanged();
   taking.Release();
   const Scope& scope = ended.mapped();

@@ -123,6 +123,7 @@ class WriteScopes {
     bool has_read_lost_bytes = false;
     JobDescription job{};
     bool is_synced = false;
+    bool is_too_large_to_record = false;
     uint64_t files_written = 0;
     std::shared_ptr<EarlierOutputs> earlier{};
     std::string cgroup{};
@@ -144,8 +145,13 @@ class WriteScopes {
     InodeId file;
   };
 
-  static void SaveScope(const Scope& scope, v1::SavedScope& saved);
-  void Record(uint64_t handle, const Scope* scope);  // Null erases the record.
+  static void SaveScope(const Scope& scope, bool with_outputs, v1::SavedScope& saved);
+  // For a crash (decision 0073). These must follow all that could make the job fail, but its
+  // writes.
+  void Record(uint64_t handle, Scope& scope) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RecordScopesUsing(const std::vector<std::shared_ptr<EarlierOutputs>>& retries, InodeId file)
+      ABSL_LOCKS_EXCLUDED(mu_);
+  void EraseRecord(uint64_t handle);
   Scope RestoreScope(const v1::SavedScope& saved);
   std::vector<InodeId> FindMapped(Actor owner, const Lineage& lineage);
   void OnScopesChanged() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -58,7 +58,7 @@ void EarlierOutputs::Restore(const v1::SavedEarlierOutputs& saved) {
   RestoreInodes(saved.only_read(), only_read_);
 }
 
-void WriteScopes::SaveScope(const Scope& scope, v1::SavedScope& saved) {
+void WriteScopes::SaveScope(const Scope& scope, bool with_outputs, v1::SavedScope& saved) {
   saved.set_process(scope.process);
   saved.set_group(scope.group);
   saved.set_uid(scope.uid);
@@ -66,6 +66,7 @@ void WriteScopes::SaveScope(const Scope& scope, v1::SavedScope& saved) {
   saved.set_includes_all(scope.start.includes_all);
   saved.set_has_trees(scope.start.has_trees);
   for (const auto& [file, output] : scope.files) {
+    if (!with_outputs) break;
     v1::SavedScope::Output& each = *saved.add_outputs();
     each.set_inode(file.value);
     each.set_last_write(output.last_write);
@@ -130,15 +131,38 @@ WriteScopes::Scope WriteScopes::RestoreScope(const v1::SavedScope& saved) {
   return scope;
 }
 
-// The record does not follow what the job writes, so after a crash the scope includes all files.
-void WriteScopes::Record(uint64_t handle, const Scope* scope) {
-  if (records_ == nullptr) return;
-  if (scope == nullptr) return records_->Erase(v1::CrashState::kScopesFieldNumber, handle);
+// The record does not follow what the job writes, so after a crash the scope includes all files. A
+// job that relies on too many other files fails then, or each of its calls would rewrite the list.
+void WriteScopes::Record(uint64_t handle, Scope& scope) {
+  constexpr int kMaxRecordedFiles = 256;
+  if (records_ == nullptr || scope.is_too_large_to_record) return;
   v1::SavedScope saved;
   saved.set_handle(handle);
-  SaveScope(*scope, saved);
+  SaveScope(scope, /*with_outputs=*/scope.files.size() <= kMaxRecordedFiles, saved);
   saved.set_includes_all(true);
+  const int files = saved.trees_size() + saved.moved_files_size() + saved.moved_recent_size() +
+                    saved.incomplete_inputs_size() + saved.earlier().uses_size();
+  if (files > kMaxRecordedFiles) {
+    scope.is_too_large_to_record = true;
+    saved.set_lost_reads(1);
+    *saved.mutable_lost_read_error() = SaveStatus(
+        {ErrorCode::kIoError, "the mount crashed, and cannot check the files that the job used"});
+  }
   records_->Put(v1::CrashState::kScopesFieldNumber, handle, saved);
+}
+
+void WriteScopes::RecordScopesUsing(const std::vector<std::shared_ptr<EarlierOutputs>>& retries,
+                                    InodeId file) {
+  if (retries.empty()) return;
+  const absl::MutexLock lock(&mu_);
+  for (auto& [handle, scope] : scopes_) {
+    if (std::ranges::count(retries, scope.earlier) > 0 && scope.earlier->Contains(file))
+      Record(handle, scope);
+  }
+}
+
+void WriteScopes::EraseRecord(uint64_t handle) {
+  if (records_ != nullptr) records_->Erase(v1::CrashState::kScopesFieldNumber, handle);
 }
 
 void WriteScopes::Save(v1::SavedScopes& saved) {
@@ -147,7 +171,7 @@ void WriteScopes::Save(v1::SavedScopes& saved) {
   for (const auto& [handle, scope] : scopes_) {
     v1::SavedScope& each = *saved.add_scopes();
     each.set_handle(handle);
-    SaveScope(scope, each);
+    SaveScope(scope, /*with_outputs=*/true, each);
   }
   for (const auto& [handle, mappable] : mappable_) {
     v1::SavedScopes::Mappable& each = *saved.add_mappable();
@@ -168,7 +192,7 @@ void WriteScopes::Restore(const v1::SavedScopes& saved) {
   const absl::MutexLock lock(&mu_);
   writes_ = saved.writes();
   for (const v1::SavedScope& each : saved.scopes())
-    Record(each.handle(), &(scopes_[each.handle()] = RestoreScope(each)));
+    Record(each.handle(), scopes_[each.handle()] = RestoreScope(each));
   for (const v1::SavedScopes::Mappable& each : saved.mappable()) {
     mappable_[each.handle()] = {{each.thread(), each.uid()}, InodeId(each.inode())};
   }

@@ -62,14 +62,18 @@ std::vector<std::shared_ptr<EarlierOutputs>> WriteScopes::FindRetriesOf(Actor ac
 
 void WriteScopes::OnLookedUp(Actor caller, const Entry& entry) {
   if (!S_ISREG(entry.attributes.st_mode)) return;
-  for (const auto& retry : FindRetriesOf(caller, entry.is_incomplete)) retry->OnLookedUp(entry);
+  const auto retries = FindRetriesOf(caller, entry.is_incomplete);
+  for (const auto& retry : retries) retry->OnLookedUp(entry);
+  RecordScopesUsing(retries, InodeId(entry.attributes.st_ino));
   if (!entry.is_incomplete) return;
   const absl::MutexLock lock(&mu_);
   OnScopesChanged();
 }
 
 void WriteScopes::OnListed(Actor caller, InodeId file) {
-  for (const auto& retry : FindRetriesOf(caller)) retry->OnListed(file);
+  const auto retries = FindRetriesOf(caller);
+  for (const auto& retry : retries) retry->OnListed(file);
+  RecordScopesUsing(retries, file);
 }
 
 void WriteScopes::OnRead(Actor reader, InodeId file, const MountedFileSystem::FileRange& range,
@@ -127,9 +131,11 @@ void WriteScopes::OnLossUsed(uint64_t handle, const Result<LostFiles>& lost, boo
   const auto scope = scopes_.find(handle);
   if (scope == scopes_.end()) return;
   scope->second.of_read = lost ? *lost : LostFiles{1, lost.error(), {}};
-  if (!lost || !was_read) return;  // The job fails, but its other files need no mark.
-  scope->second.has_read_lost_bytes = true;
-  scope->second.last_good_write = std::min<uint64_t>(scope->second.last_good_write, writes_);
+  if (lost && was_read) {  // Otherwise the job fails, but its other files need no mark.
+    scope->second.has_read_lost_bytes = true;
+    scope->second.last_good_write = std::min<uint64_t>(scope->second.last_good_write, writes_);
+  }
+  Record(handle, scope->second);
 }
 
 void WriteScopes::OnOpenedInput(Actor reader, const MountedFileSystem::Opened& opened) {
@@ -179,6 +185,7 @@ void WriteScopes::OnIncompleteInput(Actor reader, InodeId file, Moment opened, b
     scope.last_good_write = std::min(scope.last_good_write, opened.writes);
     scope.earlier->OnOpenedIncomplete(file);
     has_retries_ = true;
+    Record(handle, scope);
   }
 }
 
@@ -192,6 +199,7 @@ void WriteScopes::OnOpenedReadWrite(Actor opener, InodeId file) {
     scope.files[file].is_database = true;
     scope.earlier->OnOpenedReadWrite(file);
     scope.ForgetInput(file);
+    Record(handle, scope);
   }
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "common/logging.h"
 #include "common/status.h"
 
 namespace cairn::client {
@@ -18,8 +19,13 @@ class HaltedUsers {
   // counts, so that a dead mapping cannot undo a Resume().
   void OnLoss(uint32_t user) {
     const absl::MutexLock lock(&mu_);
-    if (with_losses_.insert(user).second) halted_.insert({user, 0});
-    any_ = !halted_.empty();
+    if (!with_losses_.insert(user).second) return;
+    halted_.insert({user, 0});
+    any_ = true;
+    LOG_ERROR(
+        "changes were lost in a crash, so further changes by this user and by root fail with EIO; "
+        "check what was lost, then run `cairn resume MOUNTPOINT` uid={}",
+        user);
   }
   // Takes over what List() has returned in an earlier process.
   void Inherit(uint32_t user) {

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include <array>
+#include <csignal>
 #include <string>
 
 #include "fuse_client/kernel_messages.h"
@@ -42,10 +43,11 @@ class InterruptedRequestsTest : public ::testing::Test {
     return message;
   }
 
-  CrashedMount Crash(uint64_t answered = 0) {
+  CrashedMount Crash(uint64_t answered = 0, int signal = SIGSEGV) {
     v1::CrashState state;
     EXPECT_EQ(RecordStore::Load(records_->descriptor(), state), OkStatus());
-    return SortRequests(state, [answered](uint64_t request) { return request != answered; });
+    return SortRequests(state, signal,
+                        [answered](uint64_t request) { return request != answered; });
   }
   static std::vector<uint64_t> Repeated(const CrashedMount& crashed) {
     std::vector<uint64_t> ids;
@@ -54,7 +56,7 @@ class InterruptedRequestsTest : public ::testing::Test {
     return ids;
   }
 
-  const std::unique_ptr<RecordStore> records_ = testing::ValueOf(RecordStore::Create());
+  const std::unique_ptr<RecordStore> records_ = ValueOf(RecordStore::Create());
   RequestSlots slots_{records_.get()};
   Descriptor kernel_;
   Descriptor mount_;
@@ -109,6 +111,7 @@ TEST_F(InterruptedRequestsTest, ARequestFailsInItsSecondCrashUnlessItWaitsForALo
     slots_.OnAnswered(HeaderOf(request.message).unique);
     slots_.Add(request);
   }
+  EXPECT_THAT(Crash(/*answered=*/0, SIGKILL).failed, IsEmpty());
   const CrashedMount crashed = Crash();
   EXPECT_THAT(crashed.failed, ElementsAre(2));
   EXPECT_THAT(Repeated(crashed), ElementsAre(4));

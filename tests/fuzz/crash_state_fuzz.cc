@@ -2,6 +2,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -19,7 +20,8 @@ CAIRN_FUZZ_TARGET(crash_state, std::string_view bytes) {
   std::ignore = RecordStore::Load(memory.get(), state);
   state.add_request_slots(std::string(bytes));  // Slots have no checksum.
   const auto slots = static_cast<size_t>(state.request_slots_size());
-  const fuse::CrashedMount crashed = fuse::SortRequests(state, [](uint64_t) { return true; });
+  const fuse::CrashedMount crashed =
+      fuse::SortRequests(state, SIGKILL, [](uint64_t) { return true; });
   CAIRN_CHECK(crashed.repeated.size() + crashed.failed.size() + crashed.failed_calls.size() <=
               slots);
 }

@@ -19,7 +19,7 @@ from impacket.smbconnection import SMBConnection
 from run_manual import RECIPES, blocks_of
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from harness import Cluster, is_running, main, run, wait_until  # noqa: E402
+from harness import Cluster, is_keeper, is_running, kill_outright, main, run, wait_until  # noqa: E402
 
 CLUSTER = Cluster("/root", mounts=0)
 GATEWAY = pathlib.Path("/srv/cairn/shared")
@@ -38,8 +38,8 @@ def run_block_with(words):
 
 def crash_the_mount():
     processes = pathlib.Path("/sys/fs/cgroup/system.slice/srv-cairn-shared.mount/cgroup.procs")
-    pid, = map(int, processes.read_text().split())
-    os.kill(pid, signal.SIGKILL)
+    pid, = (int(each) for each in processes.read_text().split() if not is_keeper(each))
+    kill_outright(pid)
     wait_until(lambda: not is_running(pid), 30, "the mount to die")
 
 

@@ -18,7 +18,6 @@
 namespace cairn {
 namespace {
 
-using testing::ValueOf;
 constexpr int kField = v1::CrashState::kLongRequestsFieldNumber;
 
 class RecordStoreTest : public ::testing::Test {
@@ -76,16 +75,20 @@ TEST_F(RecordStoreTest, IsUnreadableOnceARecordDidNotFit) {
   EXPECT_EQ(LoadError(), ErrorCode::kCorruption);
 }
 
+[[noreturn]] void ReplaceRecordsForEver(RecordStore& store) {
+  for (uint64_t count = 1;; ++count) {
+    store.Put(kField, 0, std::string(count % 3000, static_cast<char>(count % 3000)));
+    store.Put(v1::CrashState::kRequestSlotsFieldNumber, count % 50'000, "grows");
+  }
+}
+
 TEST(RecordStoreKillTest, ARecordThatIsBeingReplacedIsWholeAfterAKill) {
   std::mt19937 random(1);
   for (int round = 0; round < 30; ++round) {
     const std::unique_ptr<RecordStore> store = ValueOf(RecordStore::Create());
     store->Put(kField, 0, "");
     const pid_t writer = ::fork();
-    for (uint64_t count = 1; writer == 0; ++count) {
-      store->Put(kField, 0, std::string(count % 3000, static_cast<char>(count % 3000)));
-      store->Put(v1::CrashState::kRequestSlotsFieldNumber, count % 50'000, "grows");
-    }
+    if (writer == 0) ReplaceRecordsForEver(*store);
     std::this_thread::sleep_for(std::chrono::microseconds(random() % 5000));
     ::kill(writer, SIGKILL);
     ::waitpid(writer, nullptr, 0);

@@ -4,6 +4,7 @@
 #include <dlfcn.h>
 #include <linux/fuse.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -35,12 +36,13 @@ void PassGate(const fuse_in_header& header) {
 }  // namespace
 
 // NOLINTNEXTLINE(readability-*): the C library declares it.
-extern "C" ssize_t read(int descriptor, void* buffer, size_t size) {
-  static const auto kRead = reinterpret_cast<decltype(&read)>(dlsym(RTLD_NEXT, "read"));
-  const ssize_t count = kRead(descriptor, buffer, size);
+extern "C" ssize_t readv(int descriptor, const iovec* pieces, int piece_count) {
+  static const auto kReadv = reinterpret_cast<decltype(&readv)>(dlsym(RTLD_NEXT, "readv"));
+  const ssize_t count = kReadv(descriptor, pieces, piece_count);
   fuse_in_header header{};
-  if (count < static_cast<ssize_t>(sizeof(header))) return count;
-  std::memcpy(&header, buffer, sizeof(header));
+  if (count < static_cast<ssize_t>(sizeof(header)) || pieces[0].iov_len < sizeof(header))
+    return count;
+  std::memcpy(&header, pieces[0].iov_base, sizeof(header));
   if (header.len == count) PassGate(header);
   return count;
 }

@@ -5,7 +5,7 @@ import os
 import signal
 import time
 
-from harness import binaries, cluster, main, mount_image, run, wait_until
+from harness import binaries, cluster, kill_outright, main, mount_image, run, wait_until
 from mirrors.copy_test import SMALL, copying, mounted
 from mirrors.mirror_test import Mirror, kept_before, snapshots_of, two_sites
 from mirrors.trees import (ADA, MIB, assert_described, assert_equal, cairn, describe, fails,
@@ -631,7 +631,7 @@ def a_crash_after_fdatasync_hides_no_change_from_a_backup_program():
             times.append(cairn("mirror", "run", c.mount, "m", "--", "stat", "-c%y", "db").stdout)
             os.pwrite(database, os.urandom(4096), 0)
             os.fdatasync(database)
-        os.kill(pid, signal.SIGKILL)
+        kill_outright(pid)
         with contextlib.suppress(OSError):
             os.close(database)
         for session in c.status()["sessions"]:

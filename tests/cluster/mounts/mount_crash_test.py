@@ -11,9 +11,11 @@ import subprocess
 import sys
 import time
 
+from hand_made import mount_processes
 from harness import binaries, cluster, is_running, main, run, scaled, stopped, wait_until, worker_of
 from mounts.accepted_writes_test import extra_mount, lost_paths
 from mounts.hang_test import start, threads_of
+from mounts.mount_test import source
 from mounts.mount_upgrade_test import cairn, is_locked, locks, program, sessions, upgrade
 
 ADA, BEN, CLEO = 54321, 54322, 54323
@@ -227,6 +229,35 @@ def lost_changes_of_names_are_named():
         wait_until(lambda: lost_paths(c), 30, "the event")
 
 
+def synchronous_changes_stay_synchronous():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        run(binaries() / "cairn-fuse", source(c), c.mount, "-o", "remount,sync")
+        crash(c)
+        for number in range(100):
+            (c.mount / str(number)).mkdir()
+        crash(c)
+        assert len(os.listdir(c.mount)) == 100 and "may be lost" not in log_of(c)
+
+
+def a_mount_of_a_read_only_export_keeps_its_session():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        (c.mount / "web").mkdir()
+        (c.mount / "web/file").write_bytes(b"kept")
+        c.cairn("export", "set", "guest", "--path", "/web", "--ro")
+        cairn("tls", "issue", "client", "guest", "--ca-dir", c.directory / "tls", "--out", c.root)
+        point = c.root / "guest"
+        point.mkdir()
+        c.mounts.append(point)
+        servers = ",".join(member["address"] for member in c.meta_ls()["members"])
+        run(binaries() / "cairn-fuse", f"{servers}:/web", point, "-o",
+            f"ca={c.root}/ca.crt,cert={c.root}/client.crt,key={c.root}/client.key")
+        with program(point) as holder:
+            holder.do("(file := at('file'))", "fcntl.flock(file, fcntl.LOCK_SH)")
+            os.kill(next(mount_processes(point)), signal.SIGKILL)
+            assert holder.ask("os.pread(file, 4, 0)") == "b'kept'"
+            assert is_locked(c.mount / "web/file")
+
+
 def kills_of_a_mount_that_only_reads_keep_its_lock():
     with cluster(meta=1, mounts=2) as c, program(c.mount) as holder:
         (c.mounts[1] / "in").mkdir()
@@ -305,6 +336,31 @@ def a_job_a_watch_and_a_frozen_file_carry_on():
         assert reader.ask("os.pread(frozen, 1, 99_999)") == "b'1'"
 
 
+def a_job_that_has_read_an_incomplete_file_still_fails():
+    with cluster(meta=1, chunkservers=1, copies=1) as c, program(c.mount) as writer:
+        (c.mount / "input").write_bytes(b"." * 100_000)
+        writer.do("(file := at('input', os.O_WRONLY))", "os.fsync(file)")
+        with stopped(c.pid("chunk1")):
+            writer.do("os.write(file, b'x' * 100_000)")
+            os.kill(c.pid("client1"), signal.SIGKILL)
+        cairn("resume", c.mount)
+        wait_until(lambda: cairn("sync", "--list-incomplete", c.mount, check=False).stdout, 30,
+                   "the mark")
+        (c.mount / "lock").touch()
+        with subprocess.Popen([binaries() / "cairn", "lock", "run", c.mount / "lock", "--", "sh",
+                               "-c", 'wc -l <"$0"; read line; date >"$0.out"', c.mount / "input"],
+                              text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE) as job:
+            job.stdout.readline()
+            assert is_locked(c.mount / "lock")
+            cairn("sync", c.mount, check=False)
+            (c.mount / "barrier").touch()
+            cairn("sync", c.mount / "barrier")  # The lock was queued before it.
+            crash(c)
+            said = job.communicate("\n", timeout=60)[1]
+        assert job.returncode == 1 and "incomplete" in said, said
+
+
 def a_worker_that_cannot_exit_is_replaced():
     """It stays in the kernel until its successor has answered the append that locks a page."""
     with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c:
@@ -344,13 +400,14 @@ def is_dead(point):
 
 def a_mount_that_keeps_crashing_or_has_damaged_state_ends():
     with cluster(meta=1, chunkservers=1, copies=1) as c:
-        with extra_mount(c, "rw") as (point, pid):
+        with extra_mount(c, f"log={c.root}/log") as (point, pid):
             keeper = keeper_of(pid)
             for crashes in range(1, 6):
                 os.kill(pid, signal.SIGABRT)
                 wait_until(lambda pid=pid: not is_running(pid), 30, "the worker to end")
                 assert is_dead(point) == (crashes == 5)
                 pid = worker_of(keeper)
+            wait_until(lambda: "keeps crashing" in (c.root / "log").read_text(), 30, "the reason")
         with extra_mount(c, "rw") as (point, pid):
             os.kill(pid, signal.SIGSTOP)
             (state,) = (each for each in pathlib.Path(f"/proc/{pid}/fd").iterdir()
@@ -379,18 +436,17 @@ def the_keeper_ends_with_the_mount_and_is_not_needed():
                 assert (c.mount / signalled).stat().st_size == 3_000_000
 
 
-def a_crash_during_the_last_flush_is_reported_with_whole_paths():
+def a_crash_during_the_last_flush_is_reported():
     with cluster(meta=1, chunkservers=1, copies=1) as c:
         (c.mount / "deep/down").mkdir(parents=True)
         for name in ("unmounted", "signalled"):
             with extra_mount(c, "rw") as (point, pid), program(point) as writer:
                 keeper = keeper_of(pid)
                 writer.do(f"os.chdir('{point}/deep/down')")
-                os.kill(pid, signal.SIGKILL)
-                writer.do("os.listdir()")
-                pid = worker_of(keeper)
+                writer.do(f"(file := os.open('{name}', os.O_WRONLY | os.O_CREAT))",
+                          "os.write(file, b'.' * 200_000)", "os.fsync(file)")
                 with stopped(c.pid("chunk1")):
-                    writer.do(f"open('{name}', 'wb').write(b'.' * 200_000)", "os.chdir('/')")
+                    writer.do("os.write(file, b'.' * 200_000)", "os.close(file)", "os.chdir('/')")
                     if name == "unmounted":
                         run("umount", "-l", "-i", point)
                     else:
@@ -401,6 +457,18 @@ def a_crash_during_the_last_flush_is_reported_with_whole_paths():
                     wait_until(lambda name=name: f"/deep/down/{name}" in lost_paths(c), 60,
                                "the event")
                 wait_until(lambda keeper=keeper: not is_running(keeper), 60, "the keeper to end")
+
+
+def a_later_loss_in_a_working_directory_has_its_whole_path():
+    with cluster(meta=1, chunkservers=1, copies=1) as c, program(c.mount) as writer:
+        (c.mount / "deep/down").mkdir(parents=True)
+        writer.do(f"os.chdir('{c.mount}/deep/down')")
+        cairn("sync", c.mount)
+        crash(c)
+        with stopped(c.pid("chunk1")):
+            writer.do("os.write(os.open('file', os.O_WRONLY | os.O_CREAT), b'.' * 200_000)")
+            crash(c)
+        assert 'lost writes path="/deep/down/file"' in log_of(c)
 
 
 def nothing_hangs_while_the_cluster_is_away():
@@ -436,11 +504,13 @@ def a_hard_mount_keeps_its_lock_through_an_outage_and_can_be_ended():
 if __name__ == "__main__":
     main(without_uncommitted_work_programs_see_only_a_pause,
          a_loss_is_named_and_halts_only_the_users_that_it_concerns, lost_changes_of_names_are_named,
+         synchronous_changes_stay_synchronous, a_mount_of_a_read_only_export_keeps_its_session,
          kills_of_a_mount_that_only_reads_keep_its_lock,
          every_write_is_there_once_or_its_file_is_named, a_job_a_watch_and_a_frozen_file_carry_on,
-         a_worker_that_cannot_exit_is_replaced,
+         a_job_that_has_read_an_incomplete_file_still_fails, a_worker_that_cannot_exit_is_replaced,
          a_mount_that_keeps_crashing_or_has_damaged_state_ends,
          the_keeper_ends_with_the_mount_and_is_not_needed, nothing_hangs_while_the_cluster_is_away,
-         a_crash_during_the_last_flush_is_reported_with_whole_paths,
+         a_crash_during_the_last_flush_is_reported,
+         a_later_loss_in_a_working_directory_has_its_whole_path,
          a_user_who_has_synced_goes_on_after_the_loss_of_another,
          a_hard_mount_keeps_its_lock_through_an_outage_and_can_be_ended)

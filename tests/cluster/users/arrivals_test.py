@@ -4,10 +4,9 @@ import itertools
 import json
 import os
 import shutil
-import signal
 
 from accounting.books_test import cairn, changes, newest
-from harness import main, wait_until
+from harness import kill_outright, main, wait_until
 from mounts.accepted_writes_test import extra_mount
 from storage.near_full_test import small_disk
 from users.shared_host import ADA, BEN, TEAM, script_as, shared_host, started_as
@@ -124,7 +123,7 @@ def a_late_watcher_gets_only_what_is_complete_now():
         rewrite = "exec 3<>{0}; echo x >&3; sync {0}; echo; cat"
         with started_as(c, ADA, rewrite.format("crashed"), point) as writer:
             writer.stdout.readline()
-            os.kill(host, signal.SIGKILL)
+            kill_outright(host)
         script_as(c, ADA, "cat crashed")  # It waits for the end of that session.
         with started_as(c, ADA, f"exec 4>emptied; {rewrite.format('reopened')}") as writer:
             writer.stdout.readline()

@@ -6,7 +6,7 @@ import signal
 import tempfile
 import threading
 
-from harness import main
+from harness import kill_outright, main
 from mounts.accepted_writes_test import extra_mount
 from recovery.power_cut_test import booted_machine
 from users.incomplete_files_test import ALL, host_beside_servers
@@ -93,7 +93,7 @@ def no_retry_skips_the_unfinished_output_of_a_crashed_host():
         for name in ALL:
             script = f"umask 0; {in_new_directory(name, RUNNERS[name])}"
             assert stack.enter_context(started_as(c, ADA, script, point)).stdout.readline() == "\n"
-        os.kill(host, signal.SIGKILL)
+        kill_outright(host)
         for name in ALL:
             retry = f"exec 9</dev/null; {RUNNERS[name]}"
             user = BEN if "queue" in name else ADA

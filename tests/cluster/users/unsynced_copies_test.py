@@ -2,9 +2,8 @@
 
 import contextlib
 import os
-import signal
 
-from harness import main, wait_until
+from harness import kill_outright, main, wait_until
 from mounts.accepted_writes_test import extra_mount
 from recovery.power_cut_test import booted_machine
 from users.incomplete_files_test import ARRIVALS, host_beside_servers
@@ -23,7 +22,7 @@ def a_retry_may_keep_the_finished_output_of_a_crashed_host():
         work = f"seq 50000 >out; {KEEP_WRITING}"
         with started_as(c, ADA, f"cairn lock run lock -- sh -c '{work}'", crashing) as job:
             job.stdout.readline()
-            os.kill(host, signal.SIGKILL)
+            kill_outright(host)
         script_as(c, ADA, "rm log; cairn lock run lock -- test -s out")
         machine.cut_power([])
         machine.boot()
@@ -71,7 +70,7 @@ db.execute("create table t(a)"); print(); input()'"""
         stack.enter_context(started_as(c, ADA, work, point)).stdout.readline()
         with started_as(c, BEN, database, point) as editor:
             editor.stdout.readline()
-            os.kill(host, signal.SIGKILL)
+            kill_outright(host)
         listed = script_as(c, ADA, "cat out; flock lock cairn sync --list-incomplete .").stdout
         assert listed.split() == ["./out"], listed
 
