@@ -19,7 +19,8 @@ from impacket.smbconnection import SMBConnection
 from run_manual import RECIPES, blocks_of
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from harness import Cluster, is_keeper, is_running, kill_outright, main, run, wait_until  # noqa: E402
+from harness import (Cluster, is_keeper, is_running, kill_outright, main, run,  # noqa: E402
+                     wait_until)
 
 CLUSTER = Cluster("/root", mounts=0)
 GATEWAY = pathlib.Path("/srv/cairn/shared")

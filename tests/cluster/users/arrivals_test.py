@@ -2,7 +2,6 @@
 
 import itertools
 import json
-import os
 import shutil
 
 from accounting.books_test import cairn, changes, newest

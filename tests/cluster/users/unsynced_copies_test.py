@@ -1,7 +1,6 @@
 """Unsynced data that outlives its file or its mount is flushed or marked (decision 0062)."""
 
 import contextlib
-import os
 
 from harness import kill_outright, main, wait_until
 from mounts.accepted_writes_test import extra_mount
