@@ -19,9 +19,9 @@ def current():
     return BUILD / "packages"
 
 
-def old_programs():
+def old_programs(release):
     script = SOURCE / "tests/compatibility/released.py"
-    said = run(sys.executable, script, "0.1", timeout=3600).stdout
+    said = run(sys.executable, script, release, timeout=3600).stdout
     return pathlib.Path(said.splitlines()[-1])
 
 
@@ -31,21 +31,23 @@ def edit(path, pattern, replacement):
     path.write_text(text)
 
 
-def repack_as_first_release(debs, destination):
-    """Release 0.1.0 had no packages. These are today's, with its programs and its version number.
+def repack_as(release, debs, destination):
+    """Makes today's packages with the programs and the version number of a release, such as 0.1.
 
-    Its servers know neither sd_notify nor a default configuration file, so the units are adapted.
+    The servers of 0.1 know neither sd_notify nor a default configuration file, so the units are
+    adapted.
     """
-    programs = old_programs()
+    programs = old_programs(release)
     tree = destination / "tree"
     for deb in debs.glob("cairn-*.deb"):
         run("dpkg-deb", "--raw-extract", deb, tree)
         version = run("dpkg-deb", "--field", deb, "Version").stdout.strip()
-        edit(tree / "DEBIAN/control", rf"(^Version: |\(= ){re.escape(version)}", r"\g<1>0.1.0")
+        edit(tree / "DEBIAN/control", rf"(^Version: |\(= ){re.escape(version)}",
+             rf"\g<1>{release}.0")
         (tree / "DEBIAN/md5sums").unlink(missing_ok=True)
         for program in (tree / "usr/bin").iterdir():
             run("strip", "-o", program, programs / program.name)
-        for unit in tree.rglob("cairn-*.service"):
+        for unit in tree.rglob("cairn-*server.service") if release == "0.1" else ():
             edit(unit, r"^Type=notify$", f"Type=exec\nEnvironment={OLD_ENVIRONMENT}")
             edit(unit, r"^WatchdogSec=.*\n", "")
             edit(unit, r"^ExecStart=.*cairn-(\w+)$", r"\g<0> --config /etc/cairn/\1.toml")

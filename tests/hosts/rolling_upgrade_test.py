@@ -1,7 +1,11 @@
-"""rolling_upgrade.yml on a cluster that was set up by hand with release 0.1.0, and is in use."""
+"""rolling_upgrade.yml on a cluster that was set up by hand with an old release, and is in use.
+
+  rolling_upgrade_test.py [RELEASE]    RELEASE: 0.1, which is the default, or 0.3
+"""
 
 import json
 import pathlib
+import sys
 import tempfile
 
 import packages
@@ -9,6 +13,8 @@ from deployment import SERVERS, Deployment
 from image import run
 from machines import network, timed, wait_until
 
+RELEASE = sys.argv[1] if len(sys.argv) > 1 else "0.1"
+OLD_CLUSTER_VERSION = {"0.1": 1, "0.3": 3}[RELEASE]
 METASERVERS = f"metaservers = {json.dumps(SERVERS)}\n"
 NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes".split()
 
@@ -25,7 +31,7 @@ def issue(ca, host, file, common_name):
             f'certificate = "{stem}.crt"\nkey = "{stem}.key"\n')
 
 
-def install_the_first_release(cluster):
+def install_the_old_release(cluster):
     hosts = cluster.hosts
     ca = hosts.directory
     run("openssl", "req", "-x509", *NEW_KEY, "-subj", "/CN=cairn CA",
@@ -79,7 +85,8 @@ def users_see_no_error_during_an_upgrade_and_a_step_back(cluster):
         cluster.play("rolling_upgrade")
         assert all(runs_packages_of(cluster.hosts[name], "/srv/packages") for name in SERVERS)
         finalized = cluster.ask("upgrade finalize")
-        assert (finalized["previous_version"], finalized["cluster_version"]) == (1, 4), finalized
+        assert finalized["previous_version"] == OLD_CLUSTER_VERSION, finalized
+        assert finalized["cluster_version"] == 4, finalized
         changed = cluster.play("rolling_upgrade")
         assert not changed, changed
     cluster.expect_full_copies()
@@ -87,15 +94,42 @@ def users_see_no_error_during_an_upgrade_and_a_step_back(cluster):
     cluster.expect_sound_disks()
 
 
+def mounts_of_systemd_survive_an_upgrade_and_a_crash(cluster):
+    clients = [cluster.hosts[name] for name in cluster.clients]
+    worker = "$(grep -lsx cairn-fuse /proc/[0-9]*/comm | cut -d/ -f3)"
+    runs_installed_program = f"[ /proc/{worker}/exe -ef /usr/bin/cairn-fuse ]"
+    for host in clients:
+        host.run("systemctl restart mnt-cairn.mount; rm /run/workload.stop")
+    clients[0].run("rm -r /mnt/cairn/workload")
+    with cluster.under_load():
+        for host in clients:
+            host.run("dpkg --install /srv/packages/cairn-client_*.deb")
+            assert host.run(runs_installed_program, check=False).returncode != 0
+        cluster.play("rolling_upgrade")
+        for host in clients:
+            host.run(runs_installed_program)
+    for host in clients:
+        host.run(f"""cairn sync /mnt/cairn; cd /mnt/cairn/workload; exec 3<0
+            kill -KILL {worker}
+            cmp 0 /dev/fd/3; systemctl is-active mnt-cairn.mount""")
+    cluster.expect_every_byte()
+    for host in clients:
+        host.run("systemctl stop mnt-cairn.mount")
+        processes = "grep -hsxE 'cairn-(fuse|keeper)' /proc/[0-9]*/comm"
+        wait_until(lambda: not host.run(processes, check=False).stdout, 30,
+                   "both processes of the mount to end")
+
+
 def main():
     current = packages.current()
     with tempfile.TemporaryDirectory(prefix="cairn-debs-") as directory:
         old = pathlib.Path(directory)
-        packages.repack_as_first_release(current, old)
+        packages.repack_as(RELEASE, current, old)
         with network("control", *SERVERS, "client1", packages=current, old=old) as hosts:
             cluster = Deployment(hosts)
-            for stage in (install_the_first_release, a_degraded_cluster_is_not_upgraded,
-                          users_see_no_error_during_an_upgrade_and_a_step_back):
+            for stage in (install_the_old_release, a_degraded_cluster_is_not_upgraded,
+                          users_see_no_error_during_an_upgrade_and_a_step_back,
+                          mounts_of_systemd_survive_an_upgrade_and_a_crash):
                 with timed(f"ok   {stage.__name__}"):
                     stage(cluster)
 

@@ -11,10 +11,10 @@
     cairn_mount_upgrades.rc != 0 and
     (cairn_mount_upgrades.stdout + cairn_mount_upgrades.stderr) is not search('is not a Cairn mount|0.3 or older')
 
-- name: Name the mounts that must be mounted again
+- name: Name the mounts that were not upgraded
   ansible.builtin.debug:
-    msg: "{{ item.item.path }} runs release 0.3 or older until it is mounted again."
+    msg: "{{ item.stdout }}{{ item.stderr }}"
   loop: "{{ cairn_mount_upgrades.results }}"
   loop_control:
     label: "{{ item.item.path }}"
-  when: (item.stdout | default('') + item.stderr | default('')) is search('0.3 or older')
+  when: item.rc | default(0) != 0
