@@ -136,6 +136,8 @@ struct Entry {
   Duration name_valid{};
   bool is_frozen = false;      // The leader has said so of this directory.
   bool is_incomplete = false;  // The file has lost writes (decision 0062).
+  // GetAttributes sets this if the invalidations after missed recalls may overtake the reply.
+  bool may_be_discarded = false;
 };
 
 // Where a transaction comes from.

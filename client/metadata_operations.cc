@@ -343,11 +343,16 @@ Result<Entry> MetadataOperations::Lookup(const Identity& who, InodeId parent,
 
 Result<Entry> MetadataOperations::GetAttributes(InodeId inode) {
   // The kernel requests the attributes before it serves a read(2) from its cached pages.
+  bool is_open = false;
   if (const FileStatePtr file = mount_.files.Find(inode)) {
     mount_.kernel.BeforeGetAttributes(*file->pages());
+    is_open = true;
   }
   ASSIGN_OR_RETURN(v1::EntryResponse response, FindAttributes(inode));
-  return ToCacheableEntry(std::move(response));
+  Entry entry = ToCacheableEntry(std::move(response));
+  entry.may_be_discarded =
+      is_open && (!mount_.cache.IsRenewed() || mount_.kernel.HasJustLostAllLeases());
+  return entry;
 }
 
 std::optional<Entry> MetadataOperations::FindCacheable(InodeId inode) const {

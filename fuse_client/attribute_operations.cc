@@ -4,6 +4,7 @@
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/open_handle.h"
+#include "fuse_client/seek_size.h"
 #include "fuse_client/statx.h"
 
 namespace cairn::fuse {
@@ -28,6 +29,11 @@ void GetAttributes(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   const Result<Entry> entry =
       AfterRevokedNames(request, FindAttributes(request, inode), /*is_getattr=*/true);
   const bool birth_time_wanted = file != nullptr && file->fh == kBirthTimeWanted;
+  if (file != nullptr && !birth_time_wanted && entry && entry->may_be_discarded) {
+    const Status lowered = LowerSizeForSeek(KernelLink::CallingThread(),
+                                            static_cast<uint64_t>(entry->attributes.st_size));
+    if (!lowered.ok()) return ReplyStatus(request, lowered);
+  }
   if (!birth_time_wanted || !entry.has_value()) return ReplyAttributes(request, entry);
   const StatxOut answer = StatxFrom(*entry, AttributeTimeout(request, *entry));
   fuse_reply_buf(request, reinterpret_cast<const char*>(&answer), sizeof(answer));

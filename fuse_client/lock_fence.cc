@@ -61,8 +61,8 @@ Status LockFence::Refuse(const FileKey& file, uint32_t holder) {
   if (!std::exchange(files_[file].logged, true)) {
     LOG_ERROR(
         "a lock was lost with its session; changes by the holder and its child processes fail "
-        "until the file is closed inode={} session={} pid={}",
-        file.second, file.first, holder);
+        "until the file is closed inode={} pid={}",
+        file.second, holder);
   }
   return Status::Error(ErrorCode::kIoError, "process {} has lost its lock on inode {}", holder,
                        file.second);

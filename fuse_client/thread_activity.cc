@@ -12,6 +12,20 @@
 #include "common/proc_file.h"
 
 namespace cairn::fuse {
+namespace {
+
+constexpr std::string_view kRunning = "running";
+
+std::string ReadSystemCall(uint32_t thread, bool about_to_wait) {
+  const std::string path = "/proc/" + std::to_string(thread) + "/syscall";
+  for (const Deadline end = Deadline::After(std::chrono::milliseconds(20));;) {
+    std::string call = ReadProcFile(path);
+    if (!call.starts_with(kRunning) || !about_to_wait || end.Passed()) return call;
+    std::this_thread::sleep_for(std::chrono::microseconds(20));
+  }
+}
+
+}  // namespace
 
 ThreadActivity ParseThreadActivity(std::string_view status, std::string_view schedstat) {
   constexpr std::string_view kStateLine = "\nState:\t";
@@ -81,14 +95,16 @@ LockingCall FindLockingCall(uint32_t thread) {
 }
 
 bool MayBeInPageFault(uint32_t thread, bool about_to_wait) {
-  const std::string path = "/proc/" + std::to_string(thread) + "/syscall";
-  for (const Deadline end = Deadline::After(std::chrono::milliseconds(20)); !end.Passed();) {
-    const std::string call = ReadProcFile(path);
-    if (!call.starts_with("running")) return call.starts_with("-1 ");
-    if (!about_to_wait) return true;
-    std::this_thread::sleep_for(std::chrono::microseconds(20));
-  }
-  return false;
+  const std::string call = ReadSystemCall(thread, about_to_wait);
+  return call.starts_with(kRunning) ? !about_to_wait : call.starts_with("-1 ");
+}
+
+std::optional<uint32_t> FindSeekDescriptor(uint32_t thread) {
+  std::istringstream call(ReadSystemCall(thread, /*about_to_wait=*/true));
+  int number = -1;
+  uint32_t descriptor = 0;
+  if (!(call >> number >> std::hex >> descriptor) || number != SYS_lseek) return std::nullopt;
+  return descriptor;
 }
 
 }  // namespace cairn::fuse

@@ -30,6 +30,9 @@ enum class LockingCall {
 };
 LockingCall FindLockingCall(uint32_t thread);
 
+// Returns the descriptor if the thread is in lseek(2). REQUIRES: it waits, or is about to.
+std::optional<uint32_t> FindSeekDescriptor(uint32_t thread);
+
 // Parses the texts of /proc/THREAD/status and /proc/THREAD/schedstat.
 ThreadActivity ParseThreadActivity(std::string_view status, std::string_view schedstat);
 

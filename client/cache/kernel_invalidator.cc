@@ -150,6 +150,7 @@ void KernelInvalidator::OnLeaseLost(InodeId inode) {
 }
 
 void KernelInvalidator::OnAllLeasesLost() {
+  catching_up_until_ = clock_.Now() + timing::kRecall;
   RevokeNames(InodeId());
   Receivers inodes;
   {

@@ -104,6 +104,8 @@ class KernelInvalidator {
   // Jobs notice an incomplete file when they look it up, so its name goes too.
   void OnMarkChanged(InodeId inode) { OnLeaseLost(inode); }
   void OnAllLeasesLost();
+  // Returns whether the invalidations that follow such a loss may still be going on.
+  bool HasJustLostAllLeases() const { return clock_.Now() < catching_up_until_.load(); }
   void OnOwnChange(v1::Method method, const v1::EntryResponse& reply);
   void OnOwnChange(v1::Method method, const v1::RemovedResponse& reply);
   // The first write since the last commit was buffered. The kernel drops the attributes when it
@@ -160,6 +162,7 @@ class KernelInvalidator {
   void RevokeNames(InodeId inode);
 
   const Clock& clock_;
+  std::atomic<BootTime> catching_up_until_{};
   absl::Mutex mu_;
   // Each table covers the length of one lease. Attributes from before both have expired.
   Receivers tracked_ ABSL_GUARDED_BY(mu_);

@@ -181,7 +181,8 @@ cairn_cluster_test(hang_slow full 1 SCRIPT hang CASES
   an_open_that_timed_out_does_not_keep_the_space_of_a_removed_file)
 cairn_cluster_test(hang ci 2)
 cairn_cluster_test(hard_mount_quick ci 1 SCRIPT hard_mount CASES
-  calls_wait_for_all_servers_and_can_be_killed)
+  calls_wait_for_all_servers_and_can_be_killed
+  calls_that_wait_through_a_partition_see_the_size_from_another_mount)
 cairn_cluster_test(hard_mount_timed full ALONE SCRIPT hard_mount CASES
   thousands_of_callers_can_be_killed_and_their_calls_are_not_retried)
 cairn_cluster_test(hard_mount full 1)

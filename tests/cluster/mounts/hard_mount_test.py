@@ -144,6 +144,22 @@ def a_partition_beyond_the_session_timeout_loses_nothing():
         assert not loss_events(c)
 
 
+def calls_that_wait_through_a_partition_see_the_size_from_another_mount():
+    sizes = {"shrunk": 5000, "emptied": 0, "grown": 300_000}
+    asks = {"seek": "os.lseek(fd, 0, os.SEEK_END)", "read": "len(os.pread(fd, 1 << 20, 0))"}
+    calls = {f"{change} {name} {copy}": f"size = {ask}; assert size == {size}, size"
+             for change, size in sizes.items() for name, ask in asks.items() for copy in range(3)}
+    cache_pages = "fd = os.open(path, os.O_RDONLY); assert os.read(fd, len(NEW)) == OLD"
+    with mount_on_its_own_host() as (c, point), Callers(c, point, calls, cache_pages) as callers:
+        c.network.cut("mount2")
+        for name in calls:
+            os.truncate(c.mount / name / "file", sizes[name.split()[0]])
+        callers.start()
+        callers.assert_waiting(1)
+        c.network.heal()
+        callers.assert_success()
+
+
 def a_partitioned_mount_loses_a_lock_that_another_one_tries_to_take():
     with mount_on_its_own_host() as (c, point), \
             Callers(c, point, {"holder": ""}, METADATA_CALLS["lockf"]):
@@ -249,6 +265,7 @@ if __name__ == "__main__":
          calls_wait_for_chunkservers_and_can_be_killed,
          calls_wait_for_metaservers_beyond_the_session_timeout,
          a_partition_beyond_the_session_timeout_loses_nothing,
+         calls_that_wait_through_a_partition_see_the_size_from_another_mount,
          a_partitioned_mount_loses_a_lock_that_another_one_tries_to_take,
          the_session_of_a_crashed_mount_ends_once_it_is_mounted_again,
          a_handled_signal_ends_the_wait_for_a_lock_during_an_outage,

@@ -1,0 +1,45 @@
+#include "fuse_client/seek_size.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <optional>
+#include <string>
+#include <tuple>
+
+#include "common/thread.h"
+#include "fuse_client/isolated_notifier.h"
+#include "fuse_client/thread_activity.h"
+
+namespace cairn::fuse {
+namespace {
+
+constexpr int kMaxSizeQueries = 4;  // A late invalidation can void each of them as well.
+
+std::optional<uint64_t> SizeAt(const std::string& path, int sync) {
+  struct statx file{};
+  if (::statx(AT_FDCWD, path.c_str(), sync, STATX_SIZE, &file) != 0) return std::nullopt;
+  return file.stx_size;
+}
+
+}  // namespace
+
+Status LowerSizeForSeek(uint32_t thread, uint64_t size) {
+  const std::optional<uint32_t> descriptor = FindSeekDescriptor(thread);
+  if (!descriptor) return OkStatus();
+  const std::string path = fmt::format("/proc/{}/fd/{}", thread, *descriptor);
+  for (int queries = 0; SizeAt(path, AT_STATX_DONT_SYNC) > size; ++queries) {
+    if (queries == kMaxSizeQueries) {
+      return {ErrorCode::kStaleHandle, "the kernel keeps the size from before a truncation"};
+    }
+    Thread("fuse-seek", [&] {
+      std::ignore = KeepOnlyDescriptor(STDIN_FILENO);  // It must not keep a killed mount alive.
+      size = SizeAt(path, AT_STATX_FORCE_SYNC).value_or(size);
+    }).Join();
+  }
+  return OkStatus();
+}
+
+}  // namespace cairn::fuse
