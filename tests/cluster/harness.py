@@ -71,12 +71,16 @@ def worker_of(pid):
     return int(workers or pid)
 
 
+def with_keeper(pid):
+    """The process, preceded by its keeper if it has one."""
+    parent = int(run("ps", "-o", "ppid=", "-p", pid, check=False).stdout or 0)
+    return [parent, pid] if is_keeper(parent) else [pid]
+
+
 def kill_outright(pid):
     """Kills a process as the failure of its host would. A mount's keeper dies with it."""
-    parent = int(run("ps", "-o", "ppid=", "-p", pid, check=False).stdout or 0)
-    if is_keeper(parent):
-        os.kill(parent, signal.SIGKILL)
-    os.kill(pid, signal.SIGKILL)
+    for each in with_keeper(pid):
+        os.kill(each, signal.SIGKILL)
 
 
 def crashes_in(log):

@@ -32,8 +32,9 @@ def extra_mount(c, options, *wrapper):
     try:
         yield point, pid
     finally:
-        if is_running(pid):
-            kill_outright(pid)
+        with contextlib.suppress(ProcessLookupError):  # It may be exiting.
+            if is_running(pid):
+                kill_outright(pid)
         run("umount", "-l", point, check=False)
 
 

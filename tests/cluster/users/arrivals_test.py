@@ -5,7 +5,7 @@ import json
 import shutil
 
 from accounting.books_test import cairn, changes, newest
-from harness import kill_outright, main, wait_until
+from harness import kill_outright, main, wait_until, with_keeper
 from mounts.accepted_writes_test import extra_mount
 from storage.near_full_test import small_disk
 from users.shared_host import ADA, BEN, TEAM, script_as, shared_host, started_as
@@ -147,7 +147,7 @@ def a_synced_close_survives_a_crash_of_its_mount():
                 ("rw", "dirsync"), ("sync f", "sync .", "exec 3<f; sync ."))):
             with extra_mount(c, options) as (point, host):
                 script_as(c, 0, f"mkdir {number}; cd {number}; touch .a .b .c; {write}; {sync}; "
-                                f"kill -9 {host}", point)
+                                f"kill -9 {' '.join(map(str, with_keeper(host)))}", point)
             seen = changes(c.mount, "--since", 0, "--only", "arrived")
             assert len(seen) == number + 1, (options, sync, seen)
 
