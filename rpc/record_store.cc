@@ -24,8 +24,8 @@ namespace cairn {
 struct RecordStore::Block {
   std::atomic<uint32_t> capacity;  // With the header. It is 0 in a segment that was never used.
   std::atomic<uint16_t> field;     // It is 0 while the block is free.
-  bool is_in_place;
-  bool lacks_records;  // Only the first block has this.
+  uint8_t is_in_place;             // Damaged memory could hold no valid bool.
+  uint8_t lacks_records;           // Only the first block has this.
   uint32_t size;
   uint32_t crc;
   uint64_t id;
@@ -81,7 +81,8 @@ Status RecordStore::Load(int descriptor, google::protobuf::MessageLite& message)
   void* const memory = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, descriptor, 0);
   if (memory == MAP_FAILED) return Status::FromErrno(errno, "cannot map the mount's state");
   const absl::Cleanup unmap = [&] { ::munmap(memory, size); };
-  if (static_cast<Block*>(memory)->lacks_records) return DamagedRecords("it ran out of memory");
+  if (static_cast<Block*>(memory)->lacks_records != 0)
+    return DamagedRecords("it ran out of memory");
   std::map<std::pair<int, uint64_t>, Block*> newest;
   for (size_t offset = 0; offset + sizeof(Block) <= size;) {
     auto* block = reinterpret_cast<Block*>(static_cast<std::byte*>(memory) + offset);
@@ -94,7 +95,7 @@ Status RecordStore::Load(int descriptor, google::protobuf::MessageLite& message)
     offset += capacity;
     if (block->field == 0) continue;
     if (block->size > capacity - sizeof(Block) ||
-        (!block->is_in_place && block->crc != block->ComputeCrc(block->field))) {
+        (block->is_in_place == 0 && block->crc != block->ComputeCrc(block->field))) {
       return DamagedRecords("a record has a wrong checksum");
     }
     Block*& known = newest[{block->field, block->id}];
@@ -137,7 +138,7 @@ RecordStore::Block* RecordStore::Allocate(size_t size) {
   }
   if (!is_possible || (rest_->capacity <= capacity && !Grow(capacity))) {
     auto* first = reinterpret_cast<Block*>(segments_.front().data());
-    if (!std::exchange(first->lacks_records, true))
+    if (std::exchange(first->lacks_records, 1) == 0)
       LOG_ERROR("out of shared memory, so this mount will not survive a crash");
     return nullptr;
   }
@@ -186,7 +187,7 @@ std::span<std::byte> RecordStore::AddInPlace(int field, size_t size) {
   Block* const block = Allocate(size);
   if (block == nullptr) return {};
   std::memset(block->bytes(), 0, size);
-  block->is_in_place = true;
+  block->is_in_place = 1;
   block->size = static_cast<uint32_t>(size);
   block->id = ++last_in_place_;
   block->field.store(static_cast<uint16_t>(field), std::memory_order_release);
