@@ -92,7 +92,9 @@ void CrashRecorder::Store(const Descriptor& descriptor, bool is_new) {
     *saved.mutable_opener() = ToCaller(handle.opener());
     handle.SaveErrorCursors(saved);
     handle.writer().Describe(*record.mutable_file());
-    if (auto dirty = handle.writer().DirtyAttributes()) *record.mutable_uncommitted() = *dirty;
+    if (auto dirty = handle.file().UncommittedAttributes()) *record.mutable_uncommitted() = *dirty;
+    if (handle.session == kBeforeCrash)
+      record.mutable_file()->set_owes_event(handle.file().WasBeingWritten());
     if (!is_new || (file->flags & O_ACCMODE) != O_RDONLY)
       mount_.session.names().SaveAncestry(file->inode, *record.mutable_names());
   }

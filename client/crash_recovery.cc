@@ -54,6 +54,7 @@ void RestorePlace(const Record& record, KnownNames::Kind kind, KnownNames& names
 Result<std::vector<OpenFilePtr>> CrashRecovery::Run() {
   RestoreSession();
   RestoreUnsyncedFiles();
+  RestoreDirectories();
   RecordLostChanges();
   RecordLostWrites();
   std::string obstacle(FindObstacle());
@@ -85,10 +86,6 @@ Result<std::vector<OpenFilePtr>> CrashRecovery::Run() {
 void CrashRecovery::RestoreSession() {
   const v1::RecordedSession& record = state_.session();
   mount_.session.Restore(record.session());
-  for (const v1::SavedNames::Name& each : work_.directories().names()) {
-    mount_.session.names().Note(InodeId(each.inode()), InodeId(each.parent()), each.name(),
-                                KnownNames::Kind::kDirectory);
-  }
   if (record.is_halted()) mount_.metadata.delegation().OnWritesLost(kBeforeCrash);
   for (const uint32_t user : record.halted_users()) mount_.session.halted_users().Inherit(user);
   for (const v1::RecordedDescriptor& each : state_.descriptors())
@@ -111,6 +108,14 @@ void CrashRecovery::RestoreUnsyncedFiles() {
     parts_.recorder.work().OnCommitted(file->id());
   }
   parts_.recorder.work().Sweep();
+}
+
+// The other records have the ancestors as they were at the time, and these may have been renamed.
+void CrashRecovery::RestoreDirectories() {
+  for (const v1::SavedNames::Name& each : work_.directories().names()) {
+    mount_.session.names().Note(InodeId(each.inode()), InodeId(each.parent()), each.name(),
+                                KnownNames::Kind::kDirectory);
+  }
 }
 
 void CrashRecovery::RecordLostChanges() {

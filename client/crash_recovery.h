@@ -46,6 +46,7 @@ class CrashRecovery {
   bool IsLost(uint64_t change) const { return change > state_.queue().committed(); }
   void RestoreSession();
   void RestoreUnsyncedFiles();
+  void RestoreDirectories();
   void RecordLostWrites();
   void RecordLostChanges();
   // Returns why the session must end, or else an empty text.

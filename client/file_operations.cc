@@ -9,6 +9,7 @@
 #include "client/read/hole_finder.h"
 #include "common/backoff.h"
 #include "common/cluster_version.h"
+#include "common/logging.h"
 #include "namespace/open_flags.h"
 #include "permissions/access.h"
 
@@ -373,9 +374,15 @@ void FileOperations::BeforeSessionLoss(SessionId session) {
 }
 
 void FileOperations::OnPageRefused(FileHandle& handle, const Status& cause) {
+  // SQLite keeps only locks and an index there, and builds those anew after its session is lost.
+  const bool is_dead = handle.session != mount_.session.Current();
+  if (is_dead && mount_.session.names().OnlyPlaceOf(handle.inode).second.ends_with("-shm")) {
+    LOG_WARN("a page of a database's shared memory is dropped inode={}", handle.inode);
+    return;
+  }
   if (handle.session == kBeforeCrash) {
     mount_.session.halted_users().OnLoss(handle.opener().uid);
-  } else if (handle.session != mount_.session.Current()) {
+  } else if (is_dead) {
     mount_.metadata.delegation().OnWritesLost(handle.session);
   }
   handle.writer().OnPageRefused(cause);

@@ -165,6 +165,13 @@ Status FileReopener::CheckNothingLost(const OpenFilePtr& file) const {
   return OkStatus();
 }
 
+Status FileReopener::CheckJobNotAbandoned(const OpenFilePtr& handle) const {
+  const bool is_abandoned = MayWrite(*handle) && handle->session != mount_.session.Current() &&
+                            FileHandle::Of(handle).file().WasBeingWritten() &&
+                            mount_.session.names().IsJob(handle->inode);
+  return is_abandoned ? CannotReturn("the unfinished job has become a dead letter") : OkStatus();
+}
+
 Status FileReopener::CheckMayReturn(const Descriptor& descriptor) const {
   FileHandle& handle = FileHandle::Of(descriptor.newest);
   if (stopped_) return CannotReturn("the mount has shut down");
@@ -179,6 +186,7 @@ Status FileReopener::CheckMayReturn(const Descriptor& descriptor) const {
   if (MayWrite(handle) && history.had_any_lock) {
     return CannotReturn("a lock that may have protected the file was lost");
   }
+  RETURN_IF_ERROR(CheckJobNotAbandoned(descriptor.newest));
   Delegation& delegation = mount_.metadata.delegation();
   for (const SessionId session : history.sessions) {
     if (delegation.HasLostChangesOf(session, handle.inode)) {

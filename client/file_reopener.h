@@ -59,6 +59,8 @@ class FileReopener {
   Status BeforeGetAttributes(InodeId inode);
   // Returns kIoError if a session of this file has lost anything, for which an fsync would vouch.
   Status CheckNothingLost(const OpenFilePtr& file) const;
+  // Fails if the handle was writing a job when its session was lost.
+  Status CheckJobNotAbandoned(const OpenFilePtr& handle) const;
 
   // These two enclose the loss of a session, and do not block.
   void BeforeSessionLoss(SessionId session);

@@ -63,6 +63,7 @@ void FileState::DropPagesOf(const FileState& lost, BootTime heard) {
 
 void FileState::TakeOver(const FileState& lost, BootTime heard, int open_flags) {
   writer_.InheritUnsynced(lost.writer_.Unsynced());
+  if ((open_flags & O_ACCMODE) != O_RDONLY && lost.WasBeingWritten()) writer_.InheritOwedEvent();
   if ((open_flags & O_ACCMODE) == O_RDWR) InheritPages(IsWrittenSince(lost, heard));
 }
 

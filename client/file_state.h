@@ -50,6 +50,14 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   void set_uncommitted(const v1::Attributes& attributes) {
     uncommitted_ = std::make_unique<v1::Attributes>(attributes);
   }
+  // Returns those, or else the attributes with its buffered writes.
+  std::optional<v1::Attributes> UncommittedAttributes() const {
+    return uncommitted_ == nullptr ? DirtyAttributes() : *uncommitted_;
+  }
+  // Returns whether the end of its session has abandoned the file.
+  bool WasBeingWritten() const { return was_written_at_crash_ || writer_.OwesWrittenEvent(); }
+  // REQUIRES: it has no handle yet.
+  void set_was_written_at_crash(bool was) { was_written_at_crash_ = was; }
   // Has the kernel drop the pages that it has cached through `lost`.
   void DropPagesOf(const FileState& lost, BootTime heard);
   // A handle with these flags moves here. Its unsynced chunks and changed pages come with it.
@@ -93,6 +101,7 @@ class FileState final : public FileWriter::Owner, public RecallableFile {
   KernelPages& kernel_pages() override { return *pages_; }
 
   const FileContext& context_;
+  bool was_written_at_crash_ = false;
   const KernelPagesPtr pages_;
   StalePages stale_;
   // This knows the pages from lost sessions. For it the time between them and this one is a lapse,

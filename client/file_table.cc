@@ -91,6 +91,7 @@ FileStatePtr FileTable::MakeDetached(const v1::SavedFile& saved) const {
   const InodeId inode(saved.entry().attributes().inode());
   const auto file = std::make_shared<FileState>(context_, inode, kBeforeCrash);
   file->writer().Learn(saved.entry());
+  file->set_was_written_at_crash(saved.is_intent_active() || saved.owes_event());
   v1::SavedFile ended = saved;
   ended.clear_is_intent_active();
   ended.clear_owes_event();

@@ -228,10 +228,12 @@ Status Mount::Flush(const OpenFilePtr& file) {
   const OpenFilePtr handle = reopener_.Newest(file);
   const bool writes = (file->flags & O_ACCMODE) != O_RDONLY;
   const Status synced = writes ? selective_.SyncIfJob(FileHandle::Of(handle).writer()) : OkStatus();
-  Status flushed = file_operations_.Flush(FileHandle::Of(handle));
+  const Status flushed = file_operations_.Flush(FileHandle::Of(handle));
   // The kernel releases the handle only after close(2) has returned.
   if (writes) unsynced_.Track(FileHandle::Of(handle).writer());
-  return flushed.ok() ? synced : flushed;
+  RETURN_IF_ERROR(flushed);
+  RETURN_IF_ERROR(synced);
+  return reopener_.CheckJobNotAbandoned(handle);
 }
 
 void Mount::Release(OpenFilePtr file) {

@@ -37,12 +37,6 @@ std::optional<uint32_t> NumberAfter(absl::string_view line, absl::string_view ke
   return number;
 }
 
-bool BecomeOwner(const std::optional<MountOwner>& owner) {
-  return !owner ||
-         (::setgroups(0, nullptr) == 0 && ::setresgid(owner->gid, owner->gid, owner->gid) == 0 &&
-          ::setresuid(owner->uid, owner->uid, owner->uid) == 0);
-}
-
 bool IsMountDraining(const MountSyncRequest& request) {
   const auto ask = [&] {
     return BecomeOwner(request.as_owner) &&
@@ -65,6 +59,12 @@ int ReadSyncAttribute(const MountSyncRequest& request, void* buffer) {
 }
 
 }  // namespace
+
+bool BecomeOwner(const std::optional<MountOwner>& owner) {
+  return !owner ||
+         (::setgroups(0, nullptr) == 0 && ::setresgid(owner->gid, owner->gid, owner->gid) == 0 &&
+          ::setresuid(owner->uid, owner->uid, owner->uid) == 0);
+}
 
 std::optional<MountOwner> OwnerOfMount(const std::string& device) {
   const std::string table = ReadProcFile("/proc/self/mountinfo");

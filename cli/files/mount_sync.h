@@ -18,6 +18,8 @@ struct MountOwner {
 };
 // Returns the user who has made the FUSE mount with this device number, such as "0:57".
 std::optional<MountOwner> OwnerOfMount(const std::string& device);
+// For a child process of root. Returns false and sets errno if it fails.
+bool BecomeOwner(const std::optional<MountOwner>& owner);
 
 struct MountSyncRequest {
   std::string path;

@@ -101,6 +101,7 @@ Result<v1::GetHealthResponse> FetchHealth(const ClusterOptions& options) {
   if (answers.best().Leads()) {
     const auto& first = static_cast<const v1::GetHealthResponse&>(*answers.best().answer);
     health.MergeFrom(AwaitHealthFiles(client, answers.best().address, first, files_wait));
+    NameLostWrites(client, answers.best().address, health, Deadline::After(kSurveyTime));
   } else {
     *health.add_items() = MakeHealthItem(HealthCode::kMetaNotAsked, "chunkservers",
                                          "their state is unknown: only the leader tracks it, and "

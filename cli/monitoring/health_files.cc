@@ -1,10 +1,15 @@
 #include "cli/monitoring/health_files.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <map>
+#include <string>
 #include <thread>
 #include <utility>
 
 #include "cli/files/risk_text.h"
+#include "health/item.h"
 
 namespace cairn {
 
@@ -22,6 +27,26 @@ v1::GetHealthResponse AwaitHealthFiles(AdminClient& client, const Address& leade
     health = std::move(later);
   }
   return health;
+}
+
+void NameLostWrites(AdminClient& client, const Address& leader, v1::GetHealthResponse& health,
+                    Deadline deadline) {
+  const std::string code(HealthCodeName(HealthCode::kWritesLost));
+  if (std::ranges::count(health.items(), code, &v1::HealthItem::code) == 0) return;
+  v1::ListEventsResponse listed;
+  if (!client.CallAt(leader, "ListEvents", v1::ListEventsRequest(), listed, deadline).ok()) return;
+  std::map<std::string, const v1::EventRecord*> latest;
+  for (const v1::EventRecord& event : listed.events()) {
+    if (event.code() == code) latest[event.subject()] = &event;
+  }
+  for (v1::HealthItem& item : *health.mutable_items()) {
+    const auto found = latest.find(item.subject());
+    if (item.code() != code || found == latest.end()) continue;
+    const v1::EventRecord& event = *found->second;
+    if (event.paths().empty() || !item.text().starts_with(event.text())) continue;
+    item.mutable_text()->insert(event.text().size(),
+                                fmt::format(" ({})", fmt::join(event.paths(), ", ")));
+  }
 }
 
 void PrintHealthFiles(const v1::GetHealthResponse& health, const Console& console) {

@@ -14,6 +14,10 @@ inline constexpr Duration kHealthFilesTime = std::chrono::seconds(1);
 v1::GetHealthResponse AwaitHealthFiles(AdminClient& client, const Address& leader,
                                        v1::GetHealthResponse health, Deadline deadline);
 
+// Adds the paths from each mount's latest event to WRITES_LOST, if the caller may list events.
+void NameLostWrites(AdminClient& client, const Address& leader, v1::GetHealthResponse& health,
+                    Deadline deadline);
+
 void PrintHealthFiles(const v1::GetHealthResponse& health, const Console& console);
 
 }  // namespace cairn

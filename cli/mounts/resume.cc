@@ -1,8 +1,10 @@
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <nlohmann/json.hpp>
 
+#include "cli/files/mount_sync.h"
 #include "cli/verb.h"
 #include "common/descriptor.h"
 #include "common/mount_request.h"
@@ -23,8 +25,10 @@ struct ResumeOptions {
 };
 
 // Returns whether the mount had halted.
-Result<bool> AskMountToResume(const std::string& mount_point) {
+Result<bool> AskMountToResume(const std::string& mount_point,
+                              const std::optional<MountOwner>& as_owner = std::nullopt) {
   const auto ask = [&] {
+    if (!BecomeOwner(as_owner)) return errno;
     const Descriptor root(::open(mount_point.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     const int halted = root.is_open() ? ::ioctl(root.get(), kResumeRequest) : -1;
     if (halted < 0) return errno;
@@ -49,7 +53,11 @@ Result<ExitCode> ResumeMount(const ResumeOptions& options, const Console& consol
   if (mount == nullptr || mount->type != kCairnMountType) {
     return Fail(ErrorCode::kNotFound, "{} is not a Cairn mount", options.mount_point);
   }
-  ASSIGN_OR_RETURN(const bool was_halted, AskMountToResume(mount_point));
+  Result<bool> asked = AskMountToResume(mount_point);
+  // Without `allow_other` the kernel refuses even root.
+  if (!asked && asked.error().code() == ErrorCode::kAccessDenied && ::geteuid() == 0)
+    asked = AskMountToResume(mount_point, OwnerOfMount(mount->device));
+  ASSIGN_OR_RETURN(const bool was_halted, asked);
   if (options.json) {
     PrintJson({{"mount_point", Printable(mount_point)}, {"was_halted", was_halted}}, console);
   } else if (was_halted) {

@@ -36,7 +36,7 @@ void LossLog::RecordWrite(InodeId file, LossCause cause, const Status& error,
     if (mark && pending_marks_.size() < capacity_)
       pending_marks_[file] = {file, newest_, *std::move(mark)};
     if (!is_new && !is_news) return;
-    AddToReport(path, cause);
+    AddToReport(path, file, cause);
     due = next_report_.files() == 1 && IsReportDue();
   }
   LOG_ERROR("file has lost writes path=\"{}\" inode={} cause=\"{}\"", Printable(path), file, error);
@@ -68,7 +68,7 @@ void LossLog::RecordChanges(const std::vector<InodeId>& inodes,
     absl::MutexLock lock(&mu_);
     for (const InodeId inode : inodes) Add(inode, error, /*told=*/true);
     newest_of_changes_ = newest_;
-    for (const std::string& path : paths) AddToReport(path, cause);
+    for (const std::string& path : paths) AddToReport(path, InodeId(), cause);
   }
   on_report_due_();
 }
@@ -87,10 +87,11 @@ bool LossLog::Add(InodeId inode, const Status& error, bool told) {
   return earlier <= reported_through_ || inode == InodeId();
 }
 
-void LossLog::AddToReport(const std::string& path, LossCause cause) {
+void LossLog::AddToReport(const std::string& path, InodeId file, LossCause cause) {
   next_report_.set_files(next_report_.files() + 1);
   if (static_cast<size_t>(next_report_.paths_size()) < kMaxPaths) {
     next_report_.add_paths(Printable(path, kMaxLostPathBytes));
+    next_report_.add_inodes(file.value);
   }
   const auto& causes = next_report_.causes();
   if (std::ranges::find(causes, cause) == causes.end()) next_report_.add_causes(cause);

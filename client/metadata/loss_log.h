@@ -97,7 +97,8 @@ class LossLog {
 
   // Returns whether the next report to the cluster lacks the file so far.
   bool Add(InodeId inode, const Status& error, bool told) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void AddToReport(const std::string& path, LossCause cause) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void AddToReport(const std::string& path, InodeId file, LossCause cause)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsReportDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool IsBelow(const Loss& loss, InodeId inode) const;
   static void Count(const Loss& loss, LostFiles& lost);

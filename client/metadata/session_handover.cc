@@ -193,6 +193,7 @@ void KnownNames::SaveAncestry(InodeId inode, v1::SavedNames& saved) const {
     name.set_parent(place.parent.value);
     name.set_name(place.name);
     name.set_kind(static_cast<uint32_t>(place.kind));
+    if (queues_.contains(place.parent)) saved.add_queues(place.parent.value);
     known = places_.find(place.parent);
   }
 }

@@ -24,8 +24,11 @@ class FileReferences {
   // Returns whether nobody can read the file's writes any more.
   bool IsAbandoned() const { return unlinked_ && !has_handles(); }
 
-  // After a descriptor of the only handle is closed, no write is expected until one arrives.
-  void OnClose(bool may_end_intent) { closing_ = may_end_intent && handles_ + readers_ == 1; }
+  // After a descriptor of the only handle is closed, no write is expected until one arrives. A
+  // handle that has outlived its intent is a shell's log, and the leader must know that it writes.
+  void OnClose(bool may_end_intent) {
+    closing_ = may_end_intent && !owes_event_ && handles_ + readers_ == 1;
+  }
   void OnWrite() { closing_ = false; }
   bool closing() const { return closing_; }
 

@@ -212,6 +212,10 @@ class FileWriter final : public ReadableFile {
   // An earlier handle of this session left the intent tainted.
   void InheritTaintedIntent();
   void InheritUnsynced(const UnsyncedChunks& chunks);
+  // Returns whether the last close is to announce the file as written.
+  bool OwesWrittenEvent() const;
+  // It was so under a lost session, whose end has announced the file as abandoned.
+  void InheritOwedEvent();
   // A descriptor is closed. If the file has one handle, no write is likely to follow, so the commit
   // of a small file `may_end_intent`. Returns whether the file is small.
   bool OnClose(bool may_end_intent = true);

@@ -37,8 +37,11 @@ Status FileWriter::TakeError(WriteErrors::Cursor& cursor) {
 }
 
 Status FileWriter::ShowError(const WriteErrors::Cursor& taken, WriteErrors::Cursor& shown) {
+  const bool is_session_lost = session() != context_.metadata->session().Current();
   absl::MutexLock lock(&mu_);
   shown = std::max(shown, taken);
+  // Shells and exit(3) ignore it, and after a resume nothing else would stop a rename or an fsync.
+  if (is_session_lost) return errors_.Peek(shown);
   Status error = errors_.Take(shown);
   if (!error.ok()) losses().OnToldToProgram(id());
   return error;
@@ -263,6 +266,16 @@ void FileWriter::BeginIntentToTell() {
     LOG_WARN("the change feed may miss a written event inode={} cause=\"{}\"", id(), begun);
   }
   RemoveHandle();
+}
+
+bool FileWriter::OwesWrittenEvent() const {
+  absl::MutexLock lock(&mu_);
+  return references_.owes_event() || intent_.state() != IntentState::kNone;
+}
+
+void FileWriter::InheritOwedEvent() {
+  absl::MutexLock lock(&mu_);
+  references_.InheritOwedEvent();
 }
 
 void FileWriter::OnUnlinked() {

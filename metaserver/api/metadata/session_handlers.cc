@@ -7,6 +7,7 @@
 #include "common/cluster_version.h"
 #include "common/logging.h"
 #include "metaserver/api/metadata/pipeline.h"
+#include "metaserver/leader/retained/layer_holders.h"
 #include "metaserver/machine/rows/reach.h"
 #include "namespace/mount_rules.h"
 #include "namespace/rows/rows.h"
@@ -86,6 +87,18 @@ void HandleOpenSession(const HandlerParts& parts, const OpenSessionCall& call) {
   parts.proposer.Propose(std::move(command), std::move(reply));
 }
 
+// The mount knows only where it last saw the files, and another one may have moved them.
+v1::MountLoss WithCurrentPaths(const ReadView& view, v1::MountLoss loss) {
+  const int count = std::min({loss.paths_size(), loss.inodes_size(), kMaxPathsOfLoss});
+  for (int index = 0; index < count; ++index) {
+    const InodeId file(loss.inodes(index));
+    if (!FindInodeRow(view, file).value_or(std::nullopt)) continue;
+    std::string path = PathOfHolder(view, {LayerUser::Kind::kFile, file});
+    if (path.starts_with('/')) loss.set_paths(index, std::move(path));
+  }
+  return loss;
+}
+
 // Replies once the loss that the renewal reports is an event, or cannot become one now.
 void RecordLoss(const HandlerParts& parts, const RenewSessionCall& call,
                 v1::RenewSessionResponse response) {
@@ -100,7 +113,8 @@ void RecordLoss(const HandlerParts& parts, const RenewSessionCall& call,
   if (verdict != LossReports::Verdict::kRecord) return call.Reply(response);
   v1::Command command;
   v1::EventRecord& event = *command.mutable_note_repair()->add_events();
-  event = DescribeMountLoss(loss, **record, ClusterVersionFrom(state->cluster_version()));
+  event = DescribeMountLoss(WithCurrentPaths(*view, loss), **record,
+                            ClusterVersionFrom(state->cluster_version()));
   LOG_WARN("mount has lost writes session={} text=\"{}\"", call.session(), event.text());
   parts.proposer.Propose(std::move(command), [&parts, call, response](const auto& outcome) mutable {
     parts.loss_reports.OnOutcome(call.session(), outcome.has_value());

@@ -18,7 +18,6 @@ namespace {
 constexpr size_t kMaxLossSubjectBytes = 255;
 constexpr size_t kMaxLossPathBytes = 255;
 // A thousand events must fit into one reply.
-constexpr int kMaxPathsOfLoss = 16;
 constexpr size_t kMaxBytesOfLossPaths = 2048;
 constexpr size_t kMaxReportingSessions = 4096;
 constexpr Duration kUserReportInterval = std::chrono::minutes(1);

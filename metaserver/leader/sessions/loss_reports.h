@@ -14,6 +14,7 @@
 namespace cairn {
 
 inline constexpr char kWritesLostCode[] = "WRITES_LOST";
+inline constexpr int kMaxPathsOfLoss = 16;
 
 // Everybody may read the subject and the text, so the text has no word of the mount's own. The
 // paths are printable and bounded, and are left out below kFaultRecordsClusterVersion.

@@ -11,12 +11,15 @@ import subprocess
 import sys
 import time
 
+from accounting.books_test import changes
 from hand_made import mount_processes
-from harness import binaries, cluster, is_running, main, run, scaled, stopped, wait_until, worker_of
+from harness import (binaries, cluster, is_running, kill_outright, main, run, scaled, stopped,
+                     wait_until, worker_of)
 from mounts.accepted_writes_test import extra_mount, lost_paths
 from mounts.hang_test import start, threads_of
 from mounts.mount_test import source
 from mounts.mount_upgrade_test import cairn, is_locked, locks, program, sessions, upgrade
+from name_cases import mount_as_user
 
 ADA, BEN, CLEO = 54321, 54322, 54323
 # These two print what has happened at the end of their input.
@@ -84,6 +87,11 @@ def settle(c):
     """Waits until the mount has committed everything, locks included."""
     cairn("sync", c.mount)
     run("ls", "-lR", c.mounts[1])
+
+
+def arrivals(c):
+    listed = changes(c.mounts[1], "--since", 0, "--only", "arrived")
+    return {pathlib.Path(each["path"]).name for each in listed}
 
 
 @contextlib.contextmanager
@@ -177,7 +185,8 @@ def a_loss_is_named_and_halts_only_the_users_that_it_concerns():
         assert (c.mounts[1] / "log").read_bytes().endswith(b"9999\nbefore\nafter\n")
         assert 'file has lost writes path="/copy"' in log_of(c)
         assert wait_until(lambda: lost_paths(c), 30, "the event") == {"/copy"}
-        assert "WRITES_LOST" in c.health_codes() and not is_locked(c.mounts[1] / "lock")
+        assert re.search(r"WRITES_LOST.*\(/copy\)", c.cairn("health").stdout)
+        assert not is_locked(c.mounts[1] / "lock")
 
         crash(c)
         assert as_user(ADA, 'touch "$0/a"', c.mount).returncode == 1
@@ -214,6 +223,118 @@ def a_user_who_has_synced_goes_on_after_the_loss_of_another():
         cairn("resume", c.mount)
         for name in changes:
             root.do(f"os.pwrite({name}, b'after', 0)", f"os.fsync({name})")
+
+
+def a_loss_has_its_new_path_and_outlasts_an_ignored_close():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as writer:
+        (c.mount / "new").mkdir()
+        for name in ("good", "new/a", "new/b"):
+            (c.mount / name).write_bytes(b"o" * 100_000)
+        writer.do("(files := [at(name, os.O_WRONLY | os.O_APPEND) for name in ('new/a', 'new/b')])")
+        settle(c)
+        c.pause("chunk", 1)
+        writer.do("[os.write(file, b'lost') for file in files]",
+                  f"os.rename('{c.mount}/new', '{c.mount}/old')")
+        crash(c)
+        c.resume("chunk", 1)
+        assert [writer.ask(f"os.close(files[{number}])") for number in (0, 1)] == ["EIO", "EIO"]
+        assert 'file has lost writes path="/old/a"' in log_of(c)
+        cairn("resume", c.mount)
+        for command in ("sync old", "sync old/a", "mv old/b good"):
+            said = run("sh", "-c", command, cwd=c.mount, check=False).stderr
+            assert "Input/output error" in said, (command, said)
+
+
+def an_intact_upload_arrives_and_an_unfinished_job_fails():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as ben:
+        cairn("queue", "create", c.mount / "q")
+        for path in (c.root, c.mount, c.mount / "q"):
+            path.chmod(0o777)
+        as_user(ADA, 'seq 9999 >"$0"', c.mount / "other.tmp")
+        become(ben, BEN)
+        for name, path in (("upload", "upload"), ("job", "q/job")):
+            ben.do(f"({name} := at('{path}', os.O_WRONLY | os.O_CREAT))",
+                   f"os.write({name}, b'x' * 100_000)", f"os.fsync({name})")
+        settle(c)
+        c.pause("chunk", 1)
+        as_user(ADA, 'echo lost >>"$0"', c.mount / "other.tmp")
+        crash(c)
+        c.resume("chunk", 1)
+        assert ben.ask("os.close(job)") == "EIO"
+        ben.do("os.fsync(upload)")
+        assert "upload" not in arrivals(c)
+        ben.do("os.close(upload)")
+        wait_until(lambda: "upload" in arrivals(c), 30, "the upload to arrive")
+
+
+def the_event_has_the_path_that_another_mount_gave_the_file():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as writer:
+        (c.mount / "log").write_bytes(b"o" * 100_000)
+        writer.do("(log := at('log', os.O_WRONLY | os.O_APPEND))")
+        (c.mounts[1] / "log").rename(c.mounts[1] / "log.1")
+        settle(c)
+        c.pause("chunk", 1)
+        writer.do("os.write(log, b'lost')")
+        crash(c)
+        c.resume("chunk", 1)
+        assert wait_until(lambda: lost_paths(c), 30, "the event") == {"/log.1"}
+
+
+def the_death_of_a_host_names_the_small_log_of_a_shell():
+    with cluster(meta=1, mounts=2) as c, program(c.mount) as shell:
+        (c.mount / "own").mkdir()  # Its changes are queued.
+        shell.do("(log := at('own/log', os.O_WRONLY | os.O_CREAT))")
+        for lines in (1, 2, 3):
+            shell.do("os.write(log, b'line')", "os.close(os.dup(log))")
+            wait_until(lambda: len(changes(c.mounts[1], "--since", 0)) > lines + 1,
+                       30, "a commit")
+        kill_outright(c.pid("client1"))
+        (c.mounts[1] / "own/log").write_text("next")
+        assert "it was writing 1 file. Paths: /own/log" in c.cairn("events").stdout
+
+
+def an_idle_database_does_not_halt_its_user():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as ben:
+        for path in (c.root, c.mount):
+            path.chmod(0o777)
+        as_user(ADA, 'seq 9999 >"$0"', c.mount / "other")
+        ben.do("(sqlite3 := __import__('sqlite3'))")
+        become(ben, BEN)
+        ben.do(f"(db := sqlite3.connect('{c.mount}/db', isolation_level=None))",
+               "db.executescript('pragma journal_mode=wal; create table t(a)')")
+        settle(c)
+        ben.do("db.execute('select * from t').fetchall()", "db.execute('insert into t values(1)')")
+        as_user(BEN, 'sync "$0"', c.mount / "db-wal")
+        c.pause("chunk", 1)
+        as_user(ADA, 'echo lost >>"$0"', c.mount / "other")
+        crash(c)
+        c.resume("chunk", 1)
+        ben.ask("db.close()")
+        said = as_user(BEN, 'sqlite3 "$0" "insert into t values(2); select sum(a) from t"',
+                       c.mount / "db")
+        assert said.stdout == "3\n", said
+
+
+def a_second_crash_leaves_a_synced_file_writable():
+    with cluster(meta=1) as c, program(c.mount) as writer:
+        writer.do("(file := at('file', os.O_RDWR | os.O_CREAT))", "os.write(file, b'a' * 100_000)",
+                  "os.fsync(file)")
+        rewrite = ("os.ftruncate(file, 50)", "os.pwrite(file, b'b' * 50, 50)",
+                       "os.fsync(file)")
+        writer.do(*rewrite * 3)
+        crash(c)
+        crash(c)
+        writer.do("os.pwrite(file, b'z', 0)", "os.fsync(file)")
+
+
+def root_can_resume_the_mount_of_a_user():
+    with cluster(meta=1) as c:
+        c.root.chmod(0o755)
+        point = mount_as_user(c)
+        try:
+            assert cairn("resume", point).stdout == "the mount was not halted\n"
+        finally:
+            cairn("umount", point)
 
 
 def lost_changes_of_names_are_named():
@@ -503,7 +624,13 @@ def a_hard_mount_keeps_its_lock_through_an_outage_and_can_be_ended():
 
 if __name__ == "__main__":
     main(without_uncommitted_work_programs_see_only_a_pause,
-         a_loss_is_named_and_halts_only_the_users_that_it_concerns, lost_changes_of_names_are_named,
+         a_loss_is_named_and_halts_only_the_users_that_it_concerns,
+         a_loss_has_its_new_path_and_outlasts_an_ignored_close,
+         an_intact_upload_arrives_and_an_unfinished_job_fails,
+         the_event_has_the_path_that_another_mount_gave_the_file,
+         the_death_of_a_host_names_the_small_log_of_a_shell,
+         an_idle_database_does_not_halt_its_user, a_second_crash_leaves_a_synced_file_writable,
+         root_can_resume_the_mount_of_a_user, lost_changes_of_names_are_named,
          synchronous_changes_stay_synchronous, a_mount_of_a_read_only_export_keeps_its_session,
          kills_of_a_mount_that_only_reads_keep_its_lock,
          every_write_is_there_once_or_its_file_is_named, a_job_a_watch_and_a_frozen_file_carry_on,
