@@ -319,8 +319,7 @@ def a_second_crash_leaves_a_synced_file_writable():
     with cluster(meta=1) as c, program(c.mount) as writer:
         writer.do("(file := at('file', os.O_RDWR | os.O_CREAT))", "os.write(file, b'a' * 100_000)",
                   "os.fsync(file)")
-        rewrite = ("os.ftruncate(file, 50)", "os.pwrite(file, b'b' * 50, 50)",
-                       "os.fsync(file)")
+        rewrite = ("os.ftruncate(file, 50)", "os.pwrite(file, b'b' * 50, 50)", "os.fsync(file)")
         writer.do(*rewrite * 3)
         crash(c)
         crash(c)
