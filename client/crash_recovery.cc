@@ -22,7 +22,8 @@ namespace {
 using v1::RecordedWrites;
 
 constexpr size_t kMaxFetchThreads = 32;
-constexpr Duration kLongestFetch = std::chrono::minutes(1);  // Those threads cannot be cancelled.
+// No request is read meanwhile, so not even killed callers can exit. It limits hard mounts too.
+constexpr Duration kLongestResume = std::chrono::minutes(1);
 
 Status LostInCrash() {
   return {ErrorCode::kIoError, "buffered writes were lost when the mount crashed"};
@@ -75,7 +76,7 @@ Result<std::vector<OpenFilePtr>> CrashRecovery::Run() {
   }
   ASSIGN_OR_RETURN(std::vector<OpenFilePtr> files, RestoreDescriptors());
   if (is_resumed_) EndIntentsOfClosedFiles();
-  if (!is_resumed_ && !is_leader_away) mount_.session.Fence(session_, ListIntactFiles());
+  if (!is_resumed_) mount_.session.Fence(session_, ListIntactFiles(), !is_leader_away);
   for (const InodeId inode : held_) mount_.session.Release(session_, inode);
   for (const uint32_t user : users_with_losses_) mount_.session.halted_users().OnLoss(user);
   return files;
@@ -121,6 +122,7 @@ void CrashRecovery::RestoreDirectories() {
 void CrashRecovery::RecordLostChanges() {
   KnownNames& names = mount_.session.names();
   std::set<std::string> paths;
+  std::set<InodeId> changed;
   for (const v1::RecordedChange& record : state_.changes()) {
     if (!IsLost(record.change())) continue;
     RestorePlace(record, KnownNames::Kind::kDirectory, names);  // Only those are checked for loops.
@@ -129,12 +131,14 @@ void CrashRecovery::RecordLostChanges() {
     const std::string parent = directory == kRootInode ? "" : names.PathOf(directory);
     paths.insert(directory == InodeId() ? names.PathOf(inode) : parent + "/" + record.name());
     lost_changes_.insert(inode);
+    changed.insert({inode, directory});
     users_with_losses_.insert(record.user());
   }
   for (const v1::RecordedObserver& observer : state_.observers()) {
     if (IsLost(observer.change())) users_with_losses_.insert(observer.user());
   }
   if (paths.empty()) return;
+  mount_.session.halted_users().OnChangesLost(changed, users_with_losses_);
   for (const std::string& path : paths)
     LOG_ERROR("queued change may be lost session={} path=\"{}\"", session_, Printable(path));
   // A new file that has also lost writes is reported with those.
@@ -186,7 +190,7 @@ std::string_view CrashRecovery::FindObstacle() const {
 // ---- Resuming the session ----
 
 Status CrashRecovery::ResumeSession() {
-  const Deadline deadline = Deadline::After(mount_.options.timeout);
+  const Deadline deadline = Deadline::After(std::min(mount_.options.timeout, kLongestResume));
   for (const v1::RecordedDescriptor& record : state_.descriptors()) {
     const bool is_leased = SessionId(record.session()) == session_ && !record.is_refused();
     if (is_leased && !entries_.try_emplace(InodeOfRecord(record)).second) continue;
@@ -197,7 +201,7 @@ Status CrashRecovery::ResumeSession() {
   if (state_.has_queue()) mount_.metadata.delegation().OnRecall(InodeId());
   for (Backoff backoff;;) {
     Status status = mount_.session.Reclaim(session_, deadline);
-    if (status.ok()) status = FetchOpenFiles(Earlier(deadline, kLongestFetch));
+    if (status.ok()) status = FetchOpenFiles(deadline);
     if (!IsTransient(status.code()) || !backoff.Sleep(deadline)) return status;
   }
 }

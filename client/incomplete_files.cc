@@ -73,11 +73,30 @@ Status IncompleteFiles::StoreMark(const LossLog::PendingMark& pending, Deadline 
   return Change(metadata, {file.attributes().uid(), ::getegid(), {}}, request);
 }
 
+// The leader needs the time that the file was left with, which the mount has not kept.
+Status IncompleteFiles::StoreMarkOfCommit(LossLog::PendingMark pending, Deadline deadline) {
+  RETURN_IF_ERROR(mount_.session.Ensure(deadline));
+  const auto file = mount_.metadata.FetchOpenFile(pending.file, mount_.session.Current(), deadline);
+  if (!file && file.error().code() == ErrorCode::kStaleHandle) {  // Its creation is lost too.
+    mount_.session.losses().OnToldToProgram(pending.file);
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(internal::StatusOf(file));
+  const v1::Attributes& now = file->attributes();
+  const v1::CommitWriteRequest& commit = *pending.commit;
+  const bool has_its_time =
+      !commit.has_modify_time() || FromTime(now.modify_time()) == FromTime(commit.modify_time());
+  if (now.size() >= commit.end() && has_its_time) return OkStatus();
+  *pending.mark.mutable_modify_time() = now.modify_time();
+  return StoreMark(pending, deadline);
+}
+
 Status IncompleteFiles::StoreMarks(Deadline deadline, const FileFilter& filter) {
   LossLog& losses = mount_.session.losses();
   for (const LossLog::PendingMark& pending : losses.ListPendingMarks()) {
     if (!filter(pending.file)) continue;
-    Status stored = StoreMark(pending, deadline);
+    Status stored =
+        pending.commit ? StoreMarkOfCommit(pending, deadline) : StoreMark(pending, deadline);
     if (stored.ok()) stored = mount_.metadata.delegation().Flush(deadline);
     if (MayRetryUnchanged(stored.code()) || stored.code() == ErrorCode::kCancelled) return stored;
     if (!stored.ok())

@@ -50,6 +50,7 @@ class IncompleteFiles {
   };
 
   Status StoreMark(const LossLog::PendingMark& pending, Deadline deadline);
+  Status StoreMarkOfCommit(LossLog::PendingMark pending, Deadline deadline);
   Status Change(MetadataClient& metadata, const Identity& who, v1::SetAttributesRequest request);
   void StoreHistory(const v1::SetXattrRequest& request);
   void LearnOwnChange(const v1::EntryResponse& entry);

@@ -577,10 +577,13 @@ Status MetadataOperations::FlushBeforeReplacing(const Identity& who, InodeId par
 Status MetadataOperations::CheckNoChangesLost(const Identity& who, InodeId parent,
                                               std::string_view name) {
   Delegation& delegation = mount_.metadata.delegation();
-  if (delegation.losses() == 0) return OkStatus();
+  HaltedUsers& users = mount_.session.halted_users();
+  if (delegation.losses() == 0 && !users.has_untold()) return OkStatus();
   const Result<v1::EntryResponse> source = FindEntry(who, parent, name);
   if (!source) return IsTransient(source.error().code()) ? source.error() : OkStatus();
-  return delegation.CheckLoss(InodeId(source->attributes().inode()), {});
+  const InodeId inode(source->attributes().inode());
+  RETURN_IF_ERROR(users.TakeLostChange(who.uid, inode));
+  return delegation.CheckLoss(inode, {});
 }
 
 Status MetadataOperations::FlushIfQuotas(InodeId inode) {

@@ -134,7 +134,9 @@ Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {
   const uint64_t begun = work_.BeginSync(file->inode);
   const auto sync = [&](FileHandle& handle) -> Status {
     RETURN_IF_ERROR(session_.halted_users().Check(handle.opener().uid));
-    return file_operations_.Fsync(handle, scope);
+    Status lost = session_.halted_users().TakeLostChange(handle.opener().uid, handle.inode);
+    RETURN_IF_ERROR(file_operations_.Fsync(handle, scope));
+    return lost;
   };
   RETURN_IF_ERROR(reopener_.Run(file, sync));
   work_.EndSync(file->inode, begun);
@@ -152,6 +154,7 @@ Status Mount::FsyncDirectoryFor(InodeId inode, const DirectorySyncer& syncer) {
   RETURN_IF_ERROR(selective_.ReportClosesAtOrBelow(inode, Deadline::After(options_.timeout)));
   RETURN_IF_ERROR(session_.halted_users().Check(syncer.uid));
   Status committed = metadata_operations_.SyncChanges(inode, SessionId());
+  if (committed.ok()) committed = session_.halted_users().TakeLostChange(syncer.uid, inode);
   work_.Sweep();
   LossLog& losses = session_.losses();
   if (!losses.HasUntold()) return committed;

@@ -135,6 +135,14 @@ Result<std::string> Redirect(MountContext& context, DescriptorCalls& calls, std:
   return Fail(ErrorCode::kInvalidArgument, "the key is unknown, or the descriptor has been used");
 }
 
+bool OnlyReads(uint32_t method, const DescriptorCalls& calls, const std::string& bytes) {
+  if (!calls.may_change) return true;
+  const auto is_get = [](const v1::Step& step) { return step.kind() == v1::Step::GET; };
+  v1::TransactRequest transaction;
+  return method == v1::FILES_TRANSACT && transaction.ParseFromString(bytes) &&
+         std::ranges::all_of(transaction.steps(), is_get);
+}
+
 }  // namespace
 
 void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info* file,
@@ -161,6 +169,8 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
   if (call.method == kAllowChangesMethod) {
     return done(AllowChanges(context, directory, *calls, *whole));
   }
+  const bool has_one_part = whole->size() == call.size;  // Earlier parts would not come again.
+  if (has_one_part && OnlyReads(call.method, *calls, *whole)) AllowRepeatAfterCrash(request);
   const Result<Identity> who = IdentifyCommandCaller(request);
   if (!who) return done(Fail(who.error()));
   if (call.code == kInterruptibleCall) AllowInterrupt(request);
@@ -175,7 +185,7 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
   if (!inode) return done(Fail(inode.error()));
   const auto covered = [&] { return CoveredFor(request, *who, *calls); };
   const auto on_waiting = [&] {
-    if (whole->size() == call.size) AllowRepeat(request);  // Earlier parts would not come again.
+    if (has_one_part) AllowRepeat(request);
   };
   const CallOrigin origin{.inode = *inode,
                           .may_change = calls->may_change && call.name[0] == '\0',

@@ -33,6 +33,10 @@ void AllowRepeat(fuse_req_t request) {
   KernelLinkOf(request).KeepRequest();
 }
 
+void AllowRepeatAfterCrash(fuse_req_t request) {
+  KernelLinkOf(request).RecordWholeRequest();
+}
+
 void AwaitReleases(fuse_req_t request) {
   constexpr Duration kLongestRelease = std::chrono::milliseconds(100);
   const BootTime began = SystemClock().Now();

@@ -64,6 +64,8 @@ WriteScopes::Actor CallingActor();
 std::shared_ptr<DescriptorCalls> CallsOf(fuse_req_t request, const fuse_file_info* directory);
 // The request only waits, so a successor may serve it again.
 void AllowRepeat(fuse_req_t request);
+// The request changes nothing, so it is served again after a crash. An upgrade waits for it.
+void AllowRepeatAfterCrash(fuse_req_t request);
 
 // Must precede the reply that hands out a descriptor of the inode.
 void BeforeOpenReply(fuse_req_t request, InodeId inode);

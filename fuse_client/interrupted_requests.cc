@@ -45,7 +45,7 @@ bool IsChange(std::string_view message) {
       return true;
     case FUSE_OPEN:
       return (CopyBody<fuse_open_in>(message).flags & O_TRUNC) != 0;
-    // A call that only waits is kept whole.
+    // A call that only reads or waits is kept whole.
     case FUSE_IOCTL:
       return CopyBody<fuse_ioctl_in>(message).cmd == kCallRequest && message.size() < header.len;
     default:

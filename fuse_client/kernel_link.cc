@@ -209,13 +209,17 @@ uint64_t KernelLink::CallingRequest() {
   return request_header.unique;
 }
 
-void KernelLink::KeepRequest() {
+std::string KernelLink::RecordWholeRequest() {
   std::string message(reinterpret_cast<const char*>(request_message.data()),
                       request_message.size());
   message.replace(0, sizeof(request_header), reinterpret_cast<const char*>(&request_header),
                   sizeof(request_header));
   slots_.KeepWhole(request_header.unique, message);
-  calls_.Keep(request_header.unique, std::move(message));
+  return message;
+}
+
+void KernelLink::KeepRequest() {
+  calls_.Keep(request_header.unique, RecordWholeRequest());
 }
 
 void KernelLink::Replay(std::deque<InheritedRequest> requests) {

@@ -112,6 +112,8 @@ class KernelLink {
   KernelGate& gate() { return gate_; }
   // Keeps the request that this thread serves with its call.
   void KeepRequest();
+  // Keeps it only in the records of a crash, and returns it.
+  std::string RecordWholeRequest();
   // Returns the id of that request.
   static uint64_t CallingRequest();
   // REQUIRES: a request is being served, so INIT has been read.

@@ -311,7 +311,7 @@ Status TakeOver(const CommandLine& line, v1::MountHandover saved) {
                         records.get());
 }
 
-// A hard mount waits for its cluster without limit.
+// An unmount or a signal must not wait for a cluster that is away.
 template <typename Call>
 auto UntilEndIsDue(const fuse::Crash& crash, const Call& call) {
   const auto cancellation = std::make_shared<Cancellation>();

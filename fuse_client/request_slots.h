@@ -34,7 +34,7 @@ class RequestSlots {
   // Works like read(2). A request that gets no reply is not kept.
   ssize_t Read(int descriptor, void* buffer, size_t size);
   void Add(const InheritedRequest& request);
-  // Keeps all of a request that only waits.
+  // Keeps all of a request that only reads or waits.
   void KeepWhole(uint64_t request, std::string_view message);
   // To be called after the reply was written.
   void OnAnswered(uint64_t request);

@@ -13,6 +13,16 @@ namespace {
 constexpr size_t kMaxKnownPaths = 1u << 15;
 constexpr int kMaxPathDepth = 256;  // Outdated names can form a loop.
 
+void NoteLostCommit(const v1::CommitWriteRequest& commit,
+                    std::map<InodeId, v1::CommitWriteRequest>& writes) {
+  if (!commit.has_modify_time() && !commit.has_inline_data() && commit.runs().empty()) return;
+  v1::CommitWriteRequest& last = writes[InodeId(commit.inode())];
+  last.set_generation(commit.generation());
+  last.set_end(commit.end());
+  last.set_token(commit.token());
+  if (commit.has_modify_time()) *last.mutable_modify_time() = commit.modify_time();
+}
+
 }  // namespace
 
 void KnownPaths::Note(InodeId inode, InodeId parent, std::string_view name) {
@@ -53,6 +63,7 @@ LostChanges DescribeLoss(const std::vector<v1::QueuedChange>& changes, const Del
   }
   std::set<InodeId> inodes;
   std::set<std::string> lost;
+  std::map<InodeId, v1::CommitWriteRequest> writes;
   for (const v1::QueuedChange& change : changes) {
     v1::Command command;
     if (change.command().empty() || !command.ParseFromString(change.command())) continue;
@@ -61,6 +72,7 @@ LostChanges DescribeLoss(const std::vector<v1::QueuedChange>& changes, const Del
         command.commit_write().is_recoverable()) {
       continue;
     }
+    NoteLostCommit(command.commit_write(), writes);
     const CommandTargets targets = TargetsOf(command);
     inodes.insert({InodeId(change.inode()), targets.inode});
     for (const v1::InodeUse& use : change.uses()) inodes.emplace(use.inode());
@@ -74,7 +86,7 @@ LostChanges DescribeLoss(const std::vector<v1::QueuedChange>& changes, const Del
     if (targets.entries.empty()) lost.insert(paths.PathOf(targets.inode));
   }
   inodes.erase(InodeId());
-  return {{inodes.begin(), inodes.end()}, {lost.begin(), lost.end()}};
+  return {{inodes.begin(), inodes.end()}, {lost.begin(), lost.end()}, std::move(writes)};
 }
 
 }  // namespace cairn::client

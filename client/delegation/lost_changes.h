@@ -1,6 +1,7 @@
 // Says which paths the changes of a lost session were about.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,8 +34,9 @@ class KnownPaths {
 };
 
 struct LostChanges {
-  std::vector<InodeId> inodes;     // An fsync of these must fail.
-  std::vector<std::string> paths;  // They are sorted, and each comes once.
+  std::vector<InodeId> inodes;                       // An fsync of these must fail.
+  std::vector<std::string> paths;                    // They are sorted, and each comes once.
+  std::map<InodeId, v1::CommitWriteRequest> writes;  // Each file's last commit, without its data.
 };
 
 LostChanges DescribeLoss(const std::vector<v1::QueuedChange>& changes, const DelegatedRows& rows,

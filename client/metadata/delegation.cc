@@ -73,6 +73,7 @@ void Delegation::Reset(SessionId session) {
   session_->losses().RecordChanges(
       lost.inodes, lost.paths,
       unmounts ? v1::MountLoss::CAUSE_UNMOUNTED : v1::MountLoss::CAUSE_SESSION_LOST);
+  for (const auto& [file, commit] : lost.writes) session_->losses().RecordCommit(file, commit);
   if (!stopping_) PublishHalt();
 }
 

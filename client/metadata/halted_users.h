@@ -3,10 +3,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "common/ids.h"
 #include "common/logging.h"
 #include "common/status.h"
 
@@ -26,6 +28,21 @@ class HaltedUsers {
         "changes were lost in a crash, so further changes by this user and by root fail with EIO; "
         "check what was lost, then run `cairn resume MOUNTPOINT` uid={}",
         user);
+  }
+  // The users, and root, get one error for each of the inodes even after a Resume().
+  void OnChangesLost(const std::set<InodeId>& inodes, std::set<uint32_t> users) {
+    users.insert(0);
+    const absl::MutexLock lock(&mu_);
+    for (const InodeId inode : inodes) untold_[inode] = users;
+    has_untold_ = true;
+  }
+  bool has_untold() const { return has_untold_; }
+  Status TakeLostChange(uint32_t user, InodeId inode) {
+    if (!has_untold_) return OkStatus();
+    const absl::MutexLock lock(&mu_);
+    const auto users = untold_.find(inode);
+    if (users == untold_.end() || users->second.erase(user) == 0) return OkStatus();
+    return Status::Error(ErrorCode::kIoError, "changes to inode {} were lost in a crash", inode);
   }
   // Takes over what List() has returned in an earlier process.
   void Inherit(uint32_t user) {
@@ -60,9 +77,11 @@ class HaltedUsers {
 
  private:
   std::atomic<bool> any_{false};
+  std::atomic<bool> has_untold_{false};
   mutable absl::Mutex mu_;
   std::set<uint32_t> halted_ ABSL_GUARDED_BY(mu_);
   std::set<uint32_t> with_losses_ ABSL_GUARDED_BY(mu_);
+  std::map<InodeId, std::set<uint32_t>> untold_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::client

@@ -58,7 +58,8 @@ void LossLog::OnMarkAnswered(const PendingMark& pending, bool is_stored) {
   pending_marks_.erase(listed);
   const auto loss = losses_.find(pending.loss);
   // A mark with a time may have been ignored although the file was only touched.
-  if (loss != losses_.end()) loss->second.is_marked = is_stored && !pending.mark.has_modify_time();
+  if (loss != losses_.end())
+    loss->second.is_marked = is_stored && !pending.mark.has_modify_time() && !pending.commit;
 }
 
 void LossLog::RecordChanges(const std::vector<InodeId>& inodes,
@@ -71,6 +72,17 @@ void LossLog::RecordChanges(const std::vector<InodeId>& inodes,
     for (const std::string& path : paths) AddToReport(path, InodeId(), cause);
   }
   on_report_due_();
+}
+
+void LossLog::RecordCommit(InodeId file, const v1::CommitWriteRequest& commit) {
+  absl::MutexLock lock(&mu_);
+  const auto number = numbers_.find(file);
+  if (number == numbers_.end() || pending_marks_.size() >= capacity_) return;
+  untold_.insert(file);
+  v1::LossMark mark;
+  mark.set_generation(commit.generation());
+  mark.set_token(commit.token());
+  pending_marks_[file] = {file, number->second, std::move(mark), commit};
 }
 
 bool LossLog::Add(InodeId inode, const Status& error, bool told) {

@@ -39,6 +39,7 @@ class LossLog {
     InodeId file;
     uint64_t loss = 0;
     v1::LossMark mark;
+    std::optional<v1::CommitWriteRequest> commit{};  // It may have been applied after all.
   };
 
   // Bytes of the file are lost. With `mark`, it is to be marked as incomplete (decision 0062).
@@ -52,6 +53,8 @@ class LossLog {
   // Queued changes of these inodes are lost. The caller logs their paths and fails their fsyncs.
   void RecordChanges(const std::vector<InodeId>& inodes, const std::vector<std::string>& paths,
                      LossCause cause);
+  // One of those changes commits writes, so the file is treated as after RecordWrite().
+  void RecordCommit(InodeId file, const v1::CommitWriteRequest& commit);
   // The file's own write, fsync or close has returned the error.
   void OnToldToProgram(InodeId file);
   // An untold loss still counts for the running jobs that wrote the file: it may have been copied.

@@ -130,6 +130,7 @@ Result<Response> Session::FetchAndSyncClock(v1::Method method, const Request& re
 }
 
 Status Session::SendOpen(Deadline deadline) {
+  RETURN_IF_ERROR(SendFence(deadline));
   v1::OpenSessionRequest request;
   {
     absl::MutexLock lock(&mu_);

@@ -78,7 +78,8 @@ class Session {
   Status Reclaim(SessionId session, Deadline deadline);
   // Takes a new client id. Fence() must follow.
   void Abandon(SessionId session);
-  void Fence(SessionId session, const std::set<InodeId>& intact_files);
+  // If it waits for no leader, or in vain, the next session's open makes up for it.
+  void Fence(SessionId session, const std::set<InodeId>& intact_files, bool awaits_leader);
   HaltedUsers& halted_users() { return halted_users_; }
 
   SessionId Current() const;  // Returns 0 while there is no session.
@@ -153,6 +154,7 @@ class Session {
   // Does nothing if the current session differs from `known`.
   Status OpenAgain(Deadline deadline, SessionId known);
   Status SendOpen(Deadline deadline);
+  Status SendFence(Deadline deadline);
   bool IsSilentLocked() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   void RunRenewalLoop();
   // Returns whether the leader should hear `activity_`, which this brings up to date.
@@ -193,6 +195,7 @@ class Session {
   HaltedUsers halted_users_;
   mutable absl::Mutex mu_;
   std::string client_id_ ABSL_GUARDED_BY(mu_) = options_.client_id;
+  std::optional<v1::CloseSessionRequest> fence_ ABSL_GUARDED_BY(mu_);  // It is unanswered.
   SessionId current_ ABSL_GUARDED_BY(mu_);
   BootTime heard_ ABSL_GUARDED_BY(mu_){};
   std::optional<Deadline> silence_wait_ ABSL_GUARDED_BY(mu_);  // The end of the silence resets it.

@@ -87,7 +87,7 @@ void Session::Abandon(SessionId session) {
   Lost(session);
 }
 
-void Session::Fence(SessionId session, const std::set<InodeId>& intact_files) {
+void Session::Fence(SessionId session, const std::set<InodeId>& intact_files, bool awaits_leader) {
   constexpr Duration kCloseTime = std::chrono::seconds(5);
   // An older leader would not fence it. The session then ends like that of any silent mount.
   if (session == SessionId() || cluster_version_ < kSharedHostsClusterVersion) return;
@@ -95,8 +95,24 @@ void Session::Fence(SessionId session, const std::set<InodeId>& intact_files) {
   request.set_session(session.value);
   request.set_has_crashed(true);
   SaveInodes(intact_files | std::views::take(kMaxIntactFiles), request.mutable_intact_files());
-  std::ignore = leader_->Fetch<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, request,
-                                                         Deadline::After(kCloseTime));
+  {
+    const absl::MutexLock lock(&mu_);
+    fence_ = std::move(request);
+  }
+  if (awaits_leader) std::ignore = SendFence(Deadline::After(kCloseTime));
+}
+
+Status Session::SendFence(Deadline deadline) {
+  absl::ReleasableMutexLock copying(&mu_);
+  if (!fence_) return OkStatus();
+  const v1::CloseSessionRequest request = *fence_;
+  copying.Release();
+  const auto closed =
+      leader_->Fetch<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, request, deadline);
+  if (!closed && IsTransient(closed.error().code())) return closed.error();
+  const absl::MutexLock lock(&mu_);
+  fence_.reset();
+  return OkStatus();
 }
 
 // ---- Its parts ----

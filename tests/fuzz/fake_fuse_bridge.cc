@@ -90,6 +90,7 @@ Result<CoveredInodes> FindCoveredInodes(fuse_req_t /*request*/, const Identity& 
 void AllowInterrupt(fuse_req_t /*request*/) {}
 
 void AllowRepeat(fuse_req_t /*request*/) {}
+void AllowRepeatAfterCrash(fuse_req_t /*request*/) {}
 
 std::vector<uint32_t> ListChildrenOf(uint32_t /*process*/) {
   return {};

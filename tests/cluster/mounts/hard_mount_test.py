@@ -3,6 +3,7 @@
 import contextlib
 import os
 import select
+import signal
 import subprocess
 import sys
 
@@ -226,6 +227,17 @@ def a_partitioned_writer_that_blocks_another_mount_is_fenced_and_reports_its_los
         wait_until(lambda: "/leased/file" in lost_paths(c), 60, "the loss to be reported")
 
 
+def callers_can_be_killed_after_a_crash_during_an_outage():
+    with cluster(**SHAPE) as c, extra_mount(c, HARD) as (point, pid), \
+            Callers(c, point, {"list": METADATA_CALLS["list"]}) as callers:
+        c.kill("meta", 1)
+        os.kill(pid, signal.SIGKILL)
+        callers.start()
+        callers.assert_waiting(2)
+        callers.processes["list"].kill()
+        callers.processes["list"].wait(90)
+
+
 def thousands_of_callers_can_be_killed_and_their_calls_are_not_retried():
     count = 4200  # more than a soft mount has threads
     crowd = (f"for i in range({count}):\n"
@@ -271,5 +283,6 @@ if __name__ == "__main__":
          a_handled_signal_ends_the_wait_for_a_lock_during_an_outage,
          queued_changes_and_buffered_writes_survive_a_partition,
          a_partitioned_writer_that_blocks_another_mount_is_fenced_and_reports_its_loss,
+         callers_can_be_killed_after_a_crash_during_an_outage,
          thousands_of_callers_can_be_killed_and_their_calls_are_not_retried,
          a_forced_unmount_fails_the_calls_and_ends_the_mount)

@@ -9,7 +9,7 @@ import signal
 import subprocess
 import sys
 
-from harness import binaries, cluster, end_delegations, main, run, wait_until
+from harness import binaries, cluster, end_delegations, main, run, stopped, wait_until
 
 # Each holder takes the lock of the file $1 and then runs $JOB, which waits for a line and counts.
 JOB = 'echo locked; read line; echo stale >"$1.counter" && echo changed || echo refused'
@@ -266,6 +266,30 @@ def a_queued_change_of_the_holder_never_reaches_the_cluster():
         print(f"     answer of the holder, and whether the mount halted: {outcomes}")
 
 
+def a_file_whose_size_was_still_queued_is_marked_incomplete():
+    def has_stored(size):
+        return any(path.read_bytes() == b"x" * size for path in c.chunk_files(1))
+
+    with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c,
+          contextlib.closing(Program(c.mount)) as writer):
+        (c.mount / "own").mkdir()
+        writer.do("(file := at('own/file', os.O_WRONLY | os.O_CREAT))",
+                  "os.write(file, b'x' * 100_000)", "os.fsync(file)")
+        c.pause("meta", 1)
+        writer.do("os.write(file, b'x' * 100_000)", "os.close(file)")
+        wait_until(lambda: has_stored(200_000), 30, "the bytes to reach their chunk")
+        with stopped(c.pid("client1")):
+            c.kill("meta", 1)
+            c.start("meta", 1)
+            wait_until(lambda: c.cairn("session", "ls", check=False).returncode == 0, 30,
+                       "a leader")
+            evict(c, c.mount)
+        wait_until(lambda: resume(c), 60, "the mount to halt")
+        assert shell(c, "sync own").returncode == 1
+        wait_until(lambda: "own/file" in run(binaries() / "cairn", "sync", "--list-incomplete",
+                                             c.mounts[1], check=False).stdout, 30, "the mark")
+
+
 def a_squashed_holder_is_refused_and_others_are_not():
     with cluster(meta=1, chunkservers=1, copies=1) as c:
         c.mount.chmod(0o777)
@@ -288,4 +312,5 @@ if __name__ == "__main__":
          a_running_mount_that_is_evicted_gets_no_file_back,
          the_holder_of_a_lost_lock_changes_nothing,
          a_queued_change_of_the_holder_never_reaches_the_cluster,
+         a_file_whose_size_was_still_queued_is_marked_incomplete,
          a_squashed_holder_is_refused_and_others_are_not)

@@ -89,6 +89,11 @@ def settle(c):
     run("ls", "-lR", c.mounts[1])
 
 
+def is_in_ioctl(pid):
+    """The request is the second argument, and 0xca50 ends that of a MountCall."""
+    return re.match(r"\d+ \S+ \S+ca50 ", pathlib.Path(f"/proc/{pid}/syscall").read_text())
+
+
 def arrivals(c):
     listed = changes(c.mounts[1], "--since", 0, "--only", "arrived")
     return {pathlib.Path(each["path"]).name for each in listed}
@@ -347,6 +352,44 @@ def lost_changes_of_names_are_named():
         for name in ("made", "7"):
             assert f'path="/work/{name}"' in log_of(c)
         wait_until(lambda: lost_paths(c), 30, "the event")
+        cairn("resume", c.mount)
+        assert [maker.ask("os.fsync(at('work'))") for _ in range(2)] == ["EIO", "None"]
+
+
+def a_command_that_only_reads_is_repeated():
+    with cluster(meta=1, mounts=2) as c, program(c.mount) as holder:
+        (c.mount / "file").write_text("text")
+        holder.do("fcntl.flock(at('file'), fcntl.LOCK_EX)")
+        settle(c)
+        (c.mount / "file").stat()
+        with stopped(c.pid("meta1")):
+            get = subprocess.Popen([binaries() / "cairn", "get", c.mount / "file"], text=True,
+                                   stdout=subprocess.PIPE)
+            wait_until(lambda: is_in_ioctl(get.pid), 30, "the command to wait")
+            os.kill(c.pid("client1"), signal.SIGKILL)
+        assert get.communicate(timeout=90)[0] == "text"
+        assert is_locked(c.mounts[1] / "file")
+
+
+def an_outage_during_the_recovery_leaves_intact_files_unmarked():
+    with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as ada,
+          program(c.mount) as ben):
+        for path in (c.root, c.mount):
+            path.chmod(0o777)
+        for process, uid, name in ((ada, ADA, "lock"), (ben, BEN, "upload")):
+            become(process, uid)
+            process.do(f"(file := at('{name}', os.O_WRONLY | os.O_CREAT))")
+            if process is ada:
+                ada.do("fcntl.flock(file, fcntl.LOCK_EX)")
+            process.do("os.write(file, b'x' * 100_000)", "os.fsync(file)")
+        cairn("sync", c.mount)
+        c.kill("meta", 1)
+        ada.do("os.write(file, b'lost')")
+        crash(c)
+        c.start("meta", 1)
+        wait_until(lambda: "SESSION_SHUT_OUT" in c.cairn("events").stdout, 90, "the session to end")
+        ben.do("os.write(file, b'x')", "os.fsync(file)", "os.close(file)")
+        assert "upload" not in cairn("sync", "--list-incomplete", c.mounts[1], check=False).stdout
 
 
 def synchronous_changes_stay_synchronous():
@@ -630,6 +673,8 @@ if __name__ == "__main__":
          the_death_of_a_host_names_the_small_log_of_a_shell,
          an_idle_database_does_not_halt_its_user, a_second_crash_leaves_a_synced_file_writable,
          root_can_resume_the_mount_of_a_user, lost_changes_of_names_are_named,
+         a_command_that_only_reads_is_repeated,
+         an_outage_during_the_recovery_leaves_intact_files_unmarked,
          synchronous_changes_stay_synchronous, a_mount_of_a_read_only_export_keeps_its_session,
          kills_of_a_mount_that_only_reads_keep_its_lock,
          every_write_is_there_once_or_its_file_is_named, a_job_a_watch_and_a_frozen_file_carry_on,
