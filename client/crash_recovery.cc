@@ -11,6 +11,7 @@
 
 #include "client/metadata/conversions.h"
 #include "common/backoff.h"
+#include "common/cancellation.h"
 #include "common/logging.h"
 #include "common/printable.h"
 #include "common/thread.h"
@@ -24,6 +25,8 @@ using v1::RecordedWrites;
 constexpr size_t kMaxFetchThreads = 32;
 // No request is read meanwhile, so not even killed callers can exit. It limits hard mounts too.
 constexpr Duration kLongestResume = std::chrono::minutes(1);
+// An unmount or a signal is noticed between attempts.
+constexpr Duration kLongestAttempt = std::chrono::seconds(10);
 
 Status LostInCrash() {
   return {ErrorCode::kIoError, "buffered writes were lost when the mount crashed"};
@@ -200,9 +203,10 @@ Status CrashRecovery::ResumeSession() {
   // It may have a delegation. The leader would refuse the release from a mount that can have none.
   if (state_.has_queue()) mount_.metadata.delegation().OnRecall(InodeId());
   for (Backoff backoff;;) {
-    Status status = mount_.session.Reclaim(session_, deadline);
+    Status status = mount_.session.Reclaim(session_, Earlier(deadline, kLongestAttempt));
     if (status.ok()) status = FetchOpenFiles(deadline);
-    if (!IsTransient(status.code()) || !backoff.Sleep(deadline)) return status;
+    const bool may_retry = IsTransient(status.code()) && !Cancellation::IsThreadCancelled();
+    if (!may_retry || !backoff.Sleep(deadline)) return status;
   }
 }
 
