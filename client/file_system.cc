@@ -13,6 +13,7 @@
 #include "common/hash.h"
 #include "common/host_memory.h"
 #include "common/logging.h"
+#include "namespace/mount_rules.h"
 
 namespace cairn {
 
@@ -116,6 +117,7 @@ Mount::Mount(MountOptions options, const CacheLimits& limits, ActivitySource act
   });
   session_.AfterLoss([this] { reopener_.AfterSessionLoss(); });
   session_.AfterReclaim([this] { interrupted_.OnNewLeader(); });
+  session_.ListWritableFilesWith([this] { return files_.OpenForWriting(kMaxWritableFiles); });
 }
 
 LockManager::Handles Mount::LockHandles() {

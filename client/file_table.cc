@@ -128,6 +128,15 @@ std::vector<FileStatePtr> FileTable::Active() const {
   return active;
 }
 
+std::vector<InodeId> FileTable::OpenForWriting(size_t most) const {
+  std::vector<InodeId> writable;
+  for (const FileStatePtr& file : Active()) {
+    if (writable.size() == most) break;
+    if (file->writer().HasWritableHandles()) writable.push_back(file->id());
+  }
+  return writable;
+}
+
 std::vector<std::shared_ptr<FileWriter>> FileTable::Dirty() const {
   absl::MutexLock lock(&mu_);
   std::vector<std::shared_ptr<FileWriter>> dirty;

@@ -39,6 +39,7 @@ class FileTable {
   std::vector<FileStatePtr> All() const;
   std::vector<FileStatePtr> Active() const;
   std::vector<std::shared_ptr<FileWriter>> Dirty() const;
+  std::vector<InodeId> OpenForWriting(size_t most) const;
 
   // Returns whether it closed the file. With `by_caller` no Close is sent, because the caller's
   // next request says so (OpenRegistry::CloseAlone).

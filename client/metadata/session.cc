@@ -352,6 +352,9 @@ bool Session::Renew() {
   v1::RenewSessionRequest request;
   if (activity_.has_total()) *request.mutable_activity() = activity_;
   request.set_open_files(opens_.CountInUse());
+  if (writable_files_) {
+    for (const InodeId file : writable_files_()) request.add_writable_files(file.value);
+  }
   if (next_open_check_.Passed()) {
     request.set_held_files(opens_.CountKnown());
     next_open_check_ = Deadline::After(options_.renew_interval / 2);

@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -95,6 +96,10 @@ class Session {
   void AfterLoss(std::function<void()> hook) { after_loss_ = std::move(hook); }
   // This hook runs when a new or restarted leader has taken the session over.
   void AfterReclaim(std::function<void()> hook) { after_reclaim_ = std::move(hook); }
+  // Every renewal reports the files that this returns. REQUIRES: not started.
+  void ListWritableFilesWith(std::function<std::vector<InodeId>()> hook) {
+    writable_files_ = std::move(hook);
+  }
   // Schedules an early renewal, which checks that the metaserver still knows the session.
   void CheckSoon();
 
@@ -175,6 +180,7 @@ class Session {
   std::function<void(SessionId)> before_loss_;
   std::function<void()> after_loss_;
   std::function<void()> after_reclaim_;
+  std::function<std::vector<InodeId>()> writable_files_;
   v1::ActivityReport activity_;  // This is confined to the background thread.
   Deadline next_open_check_ = Deadline::After(Duration::zero());  // Likewise.
   std::atomic<BootTime> awaits_backlog_until_{BootTime()};

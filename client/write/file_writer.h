@@ -228,6 +228,7 @@ class FileWriter final : public ReadableFile {
   void MakeHandleReader();
   void RemoveReader();
   bool HasHandles() const;
+  bool HasWritableHandles() const;
   // Returns whether the file is closed and committed, and its intent is about to end.
   bool IsEndingIntent() const;
   // The file has lost its last name. Its writes are abandoned with its last handle.

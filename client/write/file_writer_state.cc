@@ -290,6 +290,11 @@ bool FileWriter::IsUnlinked() const {
   return references_.unlinked();
 }
 
+bool FileWriter::HasWritableHandles() const {
+  absl::MutexLock lock(&mu_);
+  return references_.has_writers();
+}
+
 bool FileWriter::HasHandles() const {
   absl::MutexLock lock(&mu_);
   return references_.has_handles();

@@ -128,6 +128,8 @@ void HandleRenewSession(const HandlerParts& parts, const RenewSessionCall& call)
   const v1::RenewSessionRequest& request = call.request();
   const SessionId session = call.session();
   if (request.has_open_files()) parts.sessions.NoteFilesInUse(session, request.open_files());
+  const auto& writable = request.writable_files();
+  parts.sessions.NoteWritableFiles(session, std::vector<InodeId>(writable.begin(), writable.end()));
   if (request.has_activity()) parts.sessions.NoteActivity(session, request.activity());
   parts.groups.NoteReadTimes(request.activity());
   parts.sessions.NoteTroubles(session, {request.troubles().begin(), request.troubles().end()});

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/cluster_version.h"
 #include "common/logging.h"
 #include "metaserver/leader/proposals/delegation_grants.h"
 #include "metaserver/machine/rows/seeded_bug.h"
@@ -125,11 +126,26 @@ void SessionKeeper::RestoreLeases(Term term) {
   }
 }
 
+void SessionKeeper::ShutOut(SessionId session, std::function<void(const Status&)> done) {
+  v1::Command command;
+  const Result<v1::StateRecord> state = LoadState(*state_.View());
+  if (state && state->cluster_version() >= kSharedHostsClusterVersion) {
+    for (const InodeId file : sessions_.WritableFiles(session))
+      command.mutable_close_session()->add_writable_files(file.value);
+  }
+  ProposeFence(session, std::move(command), std::move(done));
+}
+
 void SessionKeeper::CloseCrashed(SessionId session, const std::vector<uint64_t>& intact_files,
                                  std::function<void(const Status&)> done) {
   v1::Command command;
   *command.mutable_close_session()->mutable_intact_files() = {intact_files.begin(),
                                                               intact_files.end()};
+  ProposeFence(session, std::move(command), std::move(done));
+}
+
+void SessionKeeper::ProposeFence(SessionId session, v1::Command command,
+                                 std::function<void(const Status&)> done) {
   command.mutable_close_session()->set_session(session.value);
   command.mutable_close_session()->set_fence(true);
   proposer_.Propose(std::move(command), [this, session, done = std::move(done)](const auto& ended) {

@@ -36,9 +36,7 @@ class SessionKeeper {
 
   // Ends a session although its mount may be alive. What it held passes on when every chunkserver
   // knows that (rule L1).
-  void ShutOut(SessionId session, std::function<void(const Status&)> done) {
-    CloseCrashed(session, {}, std::move(done));
-  }
+  void ShutOut(SessionId session, std::function<void(const Status&)> done);
   // The same for a mount that knows which of its files are intact (decision 0073).
   void CloseCrashed(SessionId session, const std::vector<uint64_t>& intact_files,
                     std::function<void(const Status&)> done);
@@ -56,6 +54,8 @@ class SessionKeeper {
   void RestoreLeases(Term term);
   bool BlocksOthers(SessionId session) const;
   void CloseSilent(SessionId session);
+  void ProposeFence(SessionId session, v1::Command command,
+                    std::function<void(const Status&)> done);
 
   ReplicatedState& state_;
   SessionTable& sessions_;

@@ -7,6 +7,7 @@
 
 #include "absl/hash/hash.h"
 #include "monitoring/activity_counter.h"
+#include "namespace/mount_rules.h"
 #include "namespace/rows/scan_rows.h"
 
 namespace cairn {
@@ -344,6 +345,22 @@ void SessionTable::NoteFilesInUse(SessionId session, uint64_t count) {
   absl::MutexLock lock(&mu_);
   auto entry = sessions_.find(session);
   if (entry != sessions_.end()) entry->second.files_in_use = count;
+}
+
+void SessionTable::NoteWritableFiles(SessionId session, std::vector<InodeId> files) {
+  files.resize(std::min<size_t>(files.size(), kMaxWritableFiles));
+  absl::MutexLock lock(&mu_);
+  auto entry = sessions_.find(session);
+  if (entry != sessions_.end()) entry->second.writable_files.assign(files.begin(), files.end());
+}
+
+std::vector<InodeId> SessionTable::WritableFiles(SessionId session) const {
+  absl::MutexLock lock(&mu_);
+  auto entry = sessions_.find(session);
+  if (entry == sessions_.end()) return {};
+  std::vector<InodeId> files = entry->second.writable_files;
+  std::erase_if(files, [&entry](InodeId file) { return !entry->second.open.contains(file); });
+  return files;
 }
 
 std::vector<InodeId> SessionTable::SampleOpenFiles(SessionId session, uint64_t held_by_mount) {

@@ -125,6 +125,10 @@ class SessionTable {
   // A mount keeps closed files open here while it has their leases. It says with each renewal how
   // many its programs have open, and OpenFiles() answers no more than that.
   void NoteFilesInUse(SessionId session, uint64_t count);
+  // Keeps a mount's latest list of the files that are open for writing, cut to a bounded size.
+  void NoteWritableFiles(SessionId session, std::vector<InodeId> files);
+  // Returns those of them that the session has open. A mount could list any inode.
+  std::vector<InodeId> WritableFiles(SessionId session) const;
   // Returns about 1,000 of the session's open files, unless it has at most `held_by_mount`.
   // Successive calls cover them all.
   std::vector<InodeId> SampleOpenFiles(SessionId session, uint64_t held_by_mount);
@@ -147,6 +151,7 @@ class SessionTable {
     bool hard = false;
     std::optional<BootTime> lock_wanted;
     uint64_t files_in_use = UINT64_MAX;
+    std::vector<InodeId> writable_files;
     std::optional<uint32_t> user;
     absl::flat_hash_map<InodeId, uint64_t> open;  // the newest of its opens, by number
     // These three are among `open`.

@@ -98,7 +98,8 @@ uint32_t VersionFor(const v1::OpenSessionCommand& open) {
 }
 
 uint32_t VersionFor(const v1::CloseSessionCommand& close) {
-  return close.intact_files().empty() ? kFirstClusterVersion : kSharedHostsClusterVersion;
+  const bool plain = close.intact_files().empty() && close.writable_files().empty();
+  return plain ? kFirstClusterVersion : kSharedHostsClusterVersion;
 }
 
 Result<v1::Outcome> RunAccessTimes(const v1::Command& command, MetadataTransaction& txn) {

@@ -110,13 +110,32 @@ std::string PathOfWrittenFile(const ReadView& view, InodeId file) {
   return at.id() == kRootInode ? path : "..." + path;
 }
 
-// A thousand events must fit into one reply. The change feed lists all files, as abandoned.
-void NameWrittenFiles(const ReadView& view, const std::vector<InodeId>& written,
-                      v1::EventRecord& event) {
+// The leader knows of no writes to these, but a mapping may have had dirty pages.
+std::vector<InodeId> OtherWritableFiles(const ReadView& view, const v1::CloseSessionCommand& close,
+                                        const std::vector<InodeId>& written) {
+  std::set<InodeId> others(close.writable_files().begin(), close.writable_files().end());
+  for (const InodeId file : written) others.erase(file);
+  std::erase_if(others, [&view](InodeId file) {
+    const auto row = LoadRow<v1::InodeRecord>(view, schema::InodeKey(file));
+    return !row || !*row || (*row)->attributes().links() == 0;
+  });
+  return {others.begin(), others.end()};
+}
+
+// A thousand events must fit into one reply. The change feed lists all written files, as abandoned.
+void NameWrittenFiles(const ReadView& view, std::vector<InodeId> written,
+                      const std::vector<InodeId>& writable, v1::EventRecord& event) {
   constexpr int kMaxEventPaths = 16;
   constexpr size_t kMaxBytesOfEventPaths = 2048;
-  *event.mutable_text() += fmt::format("; it was writing {} {}", written.size(),
-                                       written.size() == 1 ? "file" : "files");
+  const auto count = [](size_t files, std::string_view kind) {
+    return fmt::format("{}{} {}", files, kind, files == 1 ? "file" : "files");
+  };
+  if (!written.empty()) *event.mutable_text() += "; it was writing " + count(written.size(), "");
+  if (!writable.empty()) {
+    *event.mutable_text() += fmt::format("; it had at least {} open for writing",
+                                         count(writable.size(), written.empty() ? "" : " more"));
+  }
+  written.insert(written.end(), writable.begin(), writable.end());
   size_t bytes = 0;
   for (const InodeId file : written) {
     std::string path = PathOfWrittenFile(view, file);
@@ -140,7 +159,8 @@ v1::EventRecord ShutOutEvent(const v1::SessionRecord& session, const MetadataTra
 // In the same command as all that the session held: nothing of it can pass on before the fence is
 // known to exist (rules L1, C11).
 void ShutOut(const v1::SessionRecord& session, const std::vector<InodeId>& written,
-             const v1::Time& time, MetadataTransaction& txn) {
+             const v1::Command& command, MetadataTransaction& txn) {
+  const v1::Time& time = command.time();
   v1::Fence fence;
   fence.set_sequence(txn.state().next_fence() + 1);
   fence.set_session(session.id());
@@ -149,8 +169,10 @@ void ShutOut(const v1::SessionRecord& session, const std::vector<InodeId>& writt
   txn.Put(schema::FenceKey(fence.sequence()), fence);
   txn.mutable_state().set_next_fence(fence.sequence());
   v1::EventRecord event = ShutOutEvent(session, txn);
-  if (!written.empty() && txn.state().cluster_version() >= kSharedHostsClusterVersion)
-    NameWrittenFiles(txn, written, event);
+  if (txn.state().cluster_version() >= kSharedHostsClusterVersion) {
+    NameWrittenFiles(txn, written, OtherWritableFiles(txn, command.close_session(), written),
+                     event);
+  }
   AddEvent(event, time, txn);
 }
 
@@ -165,7 +187,7 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   txn.Erase(schema::SessionKey(id));
   txn.Erase(schema::ClientKey(session->client_id()));
   ASSIGN_OR_RETURN(const std::vector<InodeId> written, WrittenBy(id, txn));
-  if (command.close_session().fence()) ShutOut(*session, written, command.time(), txn);
+  if (command.close_session().fence()) ShutOut(*session, written, command, txn);
   RETURN_IF_ERROR(txn.EraseAll(schema::ReplyPrefix(id)));
   RETURN_IF_ERROR(txn.EraseAll(schema::DelegationPrefix(id)));
   RETURN_IF_ERROR(EraseAllowances(id, txn));

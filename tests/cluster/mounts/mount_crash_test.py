@@ -17,6 +17,7 @@ from harness import (binaries, cluster, is_running, kill_outright, main, run, sc
                      wait_until, worker_of)
 from mounts.accepted_writes_test import extra_mount, lost_paths
 from mounts.hang_test import start, threads_of
+from mounts.lost_session_test import evict
 from mounts.mount_test import source
 from mounts.mount_upgrade_test import cairn, is_locked, locks, program, sessions, upgrade
 from name_cases import mount_as_user
@@ -296,6 +297,22 @@ def the_death_of_a_host_names_the_small_log_of_a_shell():
         kill_outright(c.pid("client1"))
         (c.mounts[1] / "own/log").write_text("next")
         assert "it was writing 1 file. Paths: /own/log" in c.cairn("events").stdout
+
+
+def the_death_of_a_host_names_a_file_that_was_only_mapped():
+    with cluster(meta=1, mounts=2) as c, program(c.mount) as holder:
+        for name in ("mapped", "read"):
+            (c.mounts[1] / name).write_bytes(b"x" * 99999)
+        run("sync", c.mounts[1] / "mapped", c.mounts[1] / "read")
+        holder.do("(file := at('mapped', os.O_RDWR))", "(read := at('read', os.O_RDONLY))",
+                  "(pages := __import__('mmap').mmap(file, 0))", "pages.write(b'lost')")
+        # The renewal that counts both files also lists the writable one.
+        wait_until(lambda: any(each["open_files"] == "2" and each.get("version")
+                               and each["mount_point"] == str(c.mount)
+                               for each in c.status()["sessions"]), 30, "a renewal")
+        evict(c, c.mount)
+        events = c.cairn("events").stdout
+        assert "it had at least 1 file open for writing. Paths: /mapped\n" in events, events
 
 
 def an_idle_database_does_not_halt_its_user():
@@ -671,6 +688,7 @@ if __name__ == "__main__":
          an_intact_upload_arrives_and_an_unfinished_job_fails,
          the_event_has_the_path_that_another_mount_gave_the_file,
          the_death_of_a_host_names_the_small_log_of_a_shell,
+         the_death_of_a_host_names_a_file_that_was_only_mapped,
          an_idle_database_does_not_halt_its_user, a_second_crash_leaves_a_synced_file_writable,
          root_can_resume_the_mount_of_a_user, lost_changes_of_names_are_named,
          a_command_that_only_reads_is_repeated,

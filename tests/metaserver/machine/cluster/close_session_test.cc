@@ -74,6 +74,31 @@ TEST_P(CloseSessionTest, TheEventNamesTheFirstFilesThatWereBeingWritten) {
   EXPECT_EQ(event.paths_size(), has_paths ? 16 : 0);
 }
 
+TEST_P(CloseSessionTest, TheEventNamesFilesThatWereOnlyOpenForWriting) {
+  fs_.MakeFile("/mapped");
+  const uint64_t session = fs_.OpenSession("dead");
+  fs_.InSession(session);
+  fs_.MakeFile("/written");
+  v1::Command command;
+  v1::CloseSessionCommand& close = *command.mutable_close_session();
+  close.set_session(session);
+  close.set_fence(true);
+  const bool has_paths = fs_.State().cluster_version() >= kSharedHostsClusterVersion;
+  if (has_paths) {
+    for (const char* path : {"/mapped", "/written", "/mapped"})
+      close.add_writable_files(fs_.Resolve(path).value);
+    close.add_writable_files(987654321);  // It does not exist.
+  }
+  ASSERT_EQ(fs_.Run(command), Code::kOk);
+  const v1::EventRecord event =
+      fs_.Find<v1::EventRecord>(schema::EventKey(1)).value_or(v1::EventRecord());
+  EXPECT_EQ(event.text().ends_with("1 file; it had at least 1 more file open for writing"),
+            has_paths);
+  if (has_paths) {
+    EXPECT_THAT(event.paths(), ::testing::ElementsAre("/written", "/mapped"));
+  }
+}
+
 TEST_P(CloseSessionTest, OneThatEndsItselfNeedsNoFence) {
   v1::Command command;
   command.mutable_close_session()->set_session(fs_.OpenSession("mount"));
