@@ -10,6 +10,7 @@
 
 #include "client/metadata/conversions.h"
 #include "client/unleased/unleased_opens.h"
+#include "rpc/tls_credentials.h"
 
 namespace cairn::client {
 namespace {
@@ -50,6 +51,24 @@ void CrashRecorder::StoreSession() {
   stored_version_ = record.session().cluster_version();
   stored_loss_ = record.session().losses().newest();
   records_->Put(v1::CrashState::kSessionFieldNumber, 0, record);
+  StoreCredentialsIfChanged();
+}
+
+void CrashRecorder::StoreCredentialsIfChanged() {
+  const TlsContext* tls = mount_.options.transport.tls.get();
+  if (tls == nullptr || tls->credentials() == stored_credentials_) return;
+  stored_credentials_ = tls->credentials();
+  const auto fill = [](v1::RecordedCredentials::File& file, const std::string& path,
+                       const std::string& contents) {
+    file.set_path(path);
+    file.set_contents(contents);
+  };
+  v1::RecordedCredentials record;
+  fill(*record.mutable_ca(), tls->files().ca, stored_credentials_->ca.pem);
+  fill(*record.mutable_certificate(), tls->files().certificate,
+       stored_credentials_->certificate.pem);
+  fill(*record.mutable_key(), tls->files().key, stored_credentials_->key.pem);
+  records_->Put(v1::CrashState::kCredentialsFieldNumber, 0, record);
 }
 
 void CrashRecorder::StoreSessionIfChanged() {

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -48,6 +49,7 @@ class CrashRecorder {
   void StoreDescriptorsOf(InodeId file) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void StoreSession() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void StoreSessionIfChanged() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void StoreCredentialsIfChanged() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void BeforeDone(const std::vector<InodeId>& files);
   // These two schedule their own next run.
   void Sweep();
@@ -64,6 +66,7 @@ class CrashRecorder {
   uint32_t stored_version_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t stored_loss_ ABSL_GUARDED_BY(mu_) = 0;
   bool stored_halt_ ABSL_GUARDED_BY(mu_) = false;
+  std::shared_ptr<const TlsCredentials> stored_credentials_ ABSL_GUARDED_BY(mu_);
   ThreadPool pool_{"client-records"};
 };
 

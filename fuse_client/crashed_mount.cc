@@ -70,6 +70,7 @@ void RestoreCrashedMount(const CrashedMount& crashed, const std::vector<OpenFile
   *scopes.mutable_scopes() = state.scopes();
   scopes.set_writes(static_cast<uint64_t>(SaveTime(SystemClock().Now())));  // Beyond all recorded.
   mount.scopes.Restore(scopes);
+  mount.deletions.Restore(state.deletions());
   std::deque<InheritedRequest> requests(crashed.repeated.begin(), crashed.repeated.end());
   requests.push_front({state.connection().init_request()});
   mount.link->Replay(std::move(requests));

@@ -5,6 +5,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "cairn/v1/crash_state.pb.h"
 #include "common/database_files.h"
 #include "rpc/handover_fields.h"
 
@@ -16,6 +17,9 @@ constexpr Duration kActorLife = std::chrono::milliseconds(200);
 // Longer than the default timeout, so that an outage does not split a deletion.
 constexpr Duration kPauseThatEndsDeletion = std::chrono::seconds(70);
 constexpr int kMaxShellsBelowLauncher = 2;
+// The id of a run's record is its actor's key.
+constexpr int kDeletionsField = v1::CrashState::kDeletionsFieldNumber;
+constexpr uint64_t kSaltRecord = 0;
 
 bool IsNamed(const ProcessInfo& process, std::initializer_list<std::string_view> names) {
   return std::ranges::find(names, process.name) != names.end();
@@ -31,12 +35,43 @@ uint64_t HashOfPlace(InodeId directory, std::string_view name) {
 
 // Call it before each insertion. It scans the map only when that has reached a power of two.
 template <typename Map>
-void EraseOlderThan(Duration age, BootTime now, Map& map) {
+void EraseOlderThan(Duration age, BootTime now, Map& map, RecordStore* records = nullptr) {
   if (map.size() < 256 || !std::has_single_bit(map.size())) return;
-  absl::erase_if(map, [&](const auto& entry) { return now - entry.second.seen > age; });
+  absl::erase_if(map, [&](const auto& entry) {
+    const bool is_old = now - entry.second.seen > age;
+    if (is_old && records != nullptr) records->Erase(kDeletionsField, entry.first);
+    return is_old;
+  });
+}
+
+void AddRun(uint64_t actor, uint64_t id, BootTime seen, v1::SavedDeletions& saved) {
+  v1::SavedDeletions::Run& run = *saved.add_runs();
+  run.set_actor(actor);
+  run.set_id(id);
+  run.set_seen(SaveTime(seen));
 }
 
 }  // namespace
+
+DeletionTracker::DeletionTracker(const Clock& clock, ProcessReader read_process,
+                                 RecordStore* records)
+    : clock_(clock), read_process_(std::move(read_process)), records_(records) {
+  RecordSalt();
+}
+
+void DeletionTracker::RecordSalt() {
+  if (records_ == nullptr) return;
+  v1::SavedDeletions saved;
+  saved.set_salt(salt_);
+  records_->Put(kDeletionsField, kSaltRecord, saved);
+}
+
+void DeletionTracker::RecordRun(uint64_t actor, const Run& run) {
+  if (records_ == nullptr) return;
+  v1::SavedDeletions saved;
+  AddRun(actor, run.id, run.seen, saved);
+  records_->Put(kDeletionsField, actor, saved);
+}
 
 void DeletionTracker::OnCreated(uint32_t thread, InodeId directory, std::string_view name) {
   const uint64_t place = HashOfPlace(directory, name);
@@ -111,10 +146,11 @@ v1::Deletion DeletionTracker::DeletionOf(uint32_t thread) {
 
   const BootTime now = clock_.Now();
   const absl::MutexLock lock(&mu_);
-  if (!runs_.contains(actor.key)) EraseOlderThan(kPauseThatEndsDeletion, now, runs_);
+  if (!runs_.contains(actor.key)) EraseOlderThan(kPauseThatEndsDeletion, now, runs_, records_);
   Run& run = runs_[actor.key];
   if (run.id == 0 || now - run.seen > kPauseThatEndsDeletion) run.id = RandomBits();
   run.seen = now;
+  RecordRun(actor.key, run);
   deletion.set_id(run.id);
   return deletion;
 }
@@ -164,12 +200,7 @@ v1::Deletion DeletionTracker::OnRename(uint32_t thread, InodeId directory, std::
 void DeletionTracker::Save(v1::SavedDeletions& saved) {
   const absl::MutexLock lock(&mu_);
   saved.set_salt(salt_);
-  for (const auto& [actor, run] : runs_) {
-    v1::SavedDeletions::Run& each = *saved.add_runs();
-    each.set_actor(actor);
-    each.set_id(run.id);
-    each.set_seen(SaveTime(run.seen));
-  }
+  for (const auto& [actor, run] : runs_) AddRun(actor, run.id, run.seen, saved);
   for (const Creation& creation : creations_) {
     if (creation.place == 0) continue;
     v1::SavedDeletions::Creation& each = *saved.add_creations();
@@ -190,6 +221,8 @@ void DeletionTracker::Restore(const v1::SavedDeletions& saved) {
   const absl::MutexLock lock(&mu_);
   salt_ = saved.salt();
   for (const auto& each : saved.runs()) runs_[each.actor()] = {each.id(), RestoreTime(each.seen())};
+  RecordSalt();
+  for (const auto& [actor, run] : runs_) RecordRun(actor, run);
   for (const auto& each : saved.closings()) {
     closings_[each.thread()] = {InodeId(each.file()), RestoreTime(each.seen())};
   }

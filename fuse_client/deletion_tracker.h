@@ -17,6 +17,7 @@
 #include "common/hash.h"
 #include "common/ids.h"
 #include "fuse_client/process_table.h"
+#include "rpc/record_store.h"
 
 namespace cairn::fuse {
 
@@ -25,8 +26,7 @@ class DeletionTracker {
  public:
   using ProcessReader = std::function<std::optional<ProcessInfo>(uint32_t thread)>;
 
-  DeletionTracker(const Clock& clock, ProcessReader read_process)
-      : clock_(clock), read_process_(std::move(read_process)) {}
+  DeletionTracker(const Clock& clock, ProcessReader read_process, RecordStore* records = nullptr);
 
   void OnCreated(uint32_t thread, InodeId directory, std::string_view name);
   void OnListed(uint32_t thread, InodeId directory);
@@ -41,7 +41,8 @@ class DeletionTracker {
   // Also finds out whether the process moves a file, or saves one. It takes the rename's source.
   v1::Deletion OnRename(uint32_t thread, InodeId directory, std::string_view name);
 
-  // A deletion goes on across an upgrade. REQUIRES: no other call has come before Restore().
+  // A deletion goes on across an upgrade, and through the records across a crash.
+  // REQUIRES: no other call has come before Restore().
   void Save(v1::SavedDeletions& saved);
   void Restore(const v1::SavedDeletions& saved);
 
@@ -74,9 +75,12 @@ class DeletionTracker {
   bool HasJustClosed(std::optional<uint32_t> thread, InodeId file);
   Actor FindActor(uint32_t thread) ABSL_LOCKS_EXCLUDED(mu_);
   Actor ReadActor(uint32_t thread) const;
+  void RecordSalt();
+  void RecordRun(uint64_t actor, const Run& run);
 
   const Clock& clock_;
   const ProcessReader read_process_;
+  RecordStore* const records_;    // It may be null.
   uint64_t salt_ = RandomBits();  // Other hosts have the same process ids.
 
   absl::Mutex mu_;

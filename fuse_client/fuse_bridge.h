@@ -42,7 +42,7 @@ struct MountContext {
   ChangeKeys change_keys{};
   ChangeKeys directory_keys{};
   SystemClock clock{};
-  DeletionTracker deletions{clock, ReadProcessInfo};
+  DeletionTracker deletions{clock, ReadProcessInfo, records};
   WriteScopes scopes{files, clock, ReadProcessIdsAndCgroup, records};
 };
 

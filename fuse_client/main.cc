@@ -53,6 +53,7 @@ struct CommandLine {
   std::string mount_namespace;  // a file; empty: ours
   bool from_mount = false;
   bool checks_takeover = false;
+  bool follows_crash = false;  // The certificates are in the records.
   v1::MountLaunch launch;
   char** words = nullptr;
 
@@ -105,10 +106,17 @@ void Describe(CLI::App& app, CommandLine& line) {
   app.add_option("-N", line.mount_namespace, "Mount in this mount namespace (/proc/PID/ns/mnt)");
 }
 
+// A mount that is in use does not end because the host's configuration has gone.
+Result<std::string> FindSource(const CommandLine& line) {
+  Result<std::string> source = CompleteMountSource(line.source);
+  if (!source && !line.launch.source().empty()) return line.launch.source();
+  return source;
+}
+
 Result<MountArguments> Prepare(const CommandLine& line) {
   std::string joined;
   for (const std::string& word : line.options) joined += (joined.empty() ? "" : ",") + word;
-  ASSIGN_OR_RETURN(const std::string source, CompleteMountSource(line.source));
+  ASSIGN_OR_RETURN(const std::string source, FindSource(line));
   ASSIGN_OR_RETURN(MountArguments arguments, ParseMountArguments(source, joined, line.sloppy));
   if (line.checks_options) return arguments;
   if (arguments.remount) {
@@ -118,7 +126,7 @@ Result<MountArguments> Prepare(const CommandLine& line) {
     return ParseMountArguments(source, now + "," + joined, line.sloppy);
   }
   RETURN_IF_ERROR(CompleteFor(geteuid(), kFuseConf, arguments));
-  const Status certified = CompleteCertificates(arguments);
+  const Status certified = line.follows_crash ? OkStatus() : CompleteCertificates(arguments);
   if (!certified.ok() && !line.fake) ReportMissingCertificate(arguments.mount.metaservers);
   RETURN_IF_ERROR(certified);
   arguments.log.name = "cairn-fuse";
@@ -166,6 +174,7 @@ Status Serve(MountedFileSystem& files, const MountArguments& arguments, const Co
   v1::MountLaunch launch = line.launch;
   launch.set_mount_point(mount_point);
   launch.set_cluster_id(files.ClusterId());
+  launch.set_source(FindSource(line).value_or(""));
   RETURN_IF_ERROR(fuse::ServeMount(
       files, {line.ListedSource(), place, arguments.kernel, answering, root, arguments.squash,
               arguments.mount.timeout, &meter, &end, arguments.mount.transport.hard,
@@ -189,9 +198,9 @@ Result<std::unique_ptr<MountedFileSystem>> Connect(const MountOptions& options,
   return files;
 }
 
-Status StartTls(MountArguments& arguments) {
+Status StartTls(MountArguments& arguments, const TlsContents* contents = nullptr) {
   if (arguments.tls.empty()) return OkStatus();
-  auto tls = TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT);
+  auto tls = TlsContext::LoadAndWatch(arguments.tls, v1::ROLE_CLIENT, contents);
   if (!tls) ReportMissingCertificate(arguments.mount.metaservers);
   ASSIGN_OR_RETURN(arguments.mount.transport.tls, std::move(tls));
   return OkStatus();
@@ -251,14 +260,14 @@ Result<MountArguments> PrepareTakeover(const CommandLine& line) {
 }
 
 // A log file that cannot be opened is no reason to end a mount that is in use.
-Status StartSuccessor(MountArguments& arguments) {
+Status StartSuccessor(MountArguments& arguments, const TlsContents* contents = nullptr) {
   if (const Status opened = InitLogging(arguments.log); !opened.ok()) {
     arguments.log.file.clear();
     RETURN_IF_ERROR(InitLogging(arguments.log));
     LOG_ERROR("could not open the log file cause=\"{}\"", opened);
   }
   ReleaseFreedMemoryInBackground();
-  return StartTls(arguments);
+  return StartTls(arguments, contents);
 }
 
 // A session of its own shows that the cluster accepts this program.
@@ -343,9 +352,14 @@ Status Recover(CommandLine line, fuse::Crash crash) {
   *takeover.saved.mutable_connection() = crashed.state.connection();
   takeover.saved.mutable_connection()->set_file_descriptor(crash.connection);
   takeover.saved.set_failure("it has crashed");
+  line.follows_crash = true;
   ASSIGN_OR_RETURN(MountArguments arguments, PrepareTakeover(line));
   if (arguments.log.file.starts_with(line.launch.mount_point() + "/")) arguments.log.file.clear();
-  const Status started = StartSuccessor(arguments);
+  const v1::RecordedCredentials& tls = crashed.state.credentials();
+  arguments.tls = {tls.ca().path(), tls.certificate().path(), tls.key().path()};
+  const TlsContents contents{tls.ca().contents(), tls.certificate().contents(),
+                             tls.key().contents()};
+  const Status started = StartSuccessor(arguments, &contents);
   ::alarm(0);
   LOG_ERROR("the mount's process has crashed, recovering mount_point={} signal={} pid={}",
             line.launch.mount_point(), crash.signal, getpid());

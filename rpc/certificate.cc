@@ -95,10 +95,11 @@ std::string TakeOpenSslReason() {
   return reason != nullptr ? reason : "unknown reason";
 }
 
-Result<CertificateFile> LoadCertificateFile(std::string_view what, const std::string& path) {
+Result<CertificateFile> LoadCertificateFile(std::string_view what, const std::string& path,
+                                            const std::string* pem) {
   CertificateFile file;
   file.path = path;
-  ASSIGN_OR_RETURN(file.pem, LoadPemText(what, path));
+  ASSIGN_OR_RETURN(file.pem, pem != nullptr ? *pem : LoadPemText(what, path));
   const auto reader = PemReader(file.pem);
   ERR_clear_error();
   while (X509* next = PEM_read_bio_X509_AUX(reader.get(), nullptr, NoPassphrase, nullptr)) {
@@ -111,9 +112,10 @@ Result<CertificateFile> LoadCertificateFile(std::string_view what, const std::st
               "cannot load {} {}: it is not a complete PEM certificate ({})", what, path, reason);
 }
 
-Result<KeyFile> LoadKeyFile(const std::string& path, const CertificateFile& certificate) {
+Result<KeyFile> LoadKeyFile(const std::string& path, const CertificateFile& certificate,
+                            const std::string* pem) {
   KeyFile file;
-  ASSIGN_OR_RETURN(file.pem, LoadPemText("private key", path));
+  ASSIGN_OR_RETURN(file.pem, pem != nullptr ? *pem : LoadPemText("private key", path));
   file.key.reset(
       PEM_read_bio_PrivateKey(PemReader(file.pem).get(), nullptr, NoPassphrase, nullptr));
   const bool matches = file.key && X509_check_private_key(certificate.first(), file.key.get()) == 1;

@@ -44,9 +44,12 @@ struct KeyFile {
 
 // Errors name the file, as `what` and its path. kNotFound: it is missing. kAccessDenied: it is not
 // readable. kInvalidArgument: it is not PEM, or ends in the middle of a certificate.
-Result<CertificateFile> LoadCertificateFile(std::string_view what, const std::string& path);
+// With `pem`, these two take that for the file's contents.
+Result<CertificateFile> LoadCertificateFile(std::string_view what, const std::string& path,
+                                            const std::string* pem = nullptr);
 // A key that is encrypted, or does not belong to `certificate`, is kInvalidArgument too.
-Result<KeyFile> LoadKeyFile(const std::string& path, const CertificateFile& certificate);
+Result<KeyFile> LoadKeyFile(const std::string& path, const CertificateFile& certificate,
+                            const std::string* pem = nullptr);
 
 Result<CertificateIdentity> IdentityOfCertificate(const X509* certificate);
 bool HasMetaserverDnsName(X509* certificate);

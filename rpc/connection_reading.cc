@@ -1,4 +1,5 @@
 // The reading half of Connection: what arrives, and what the poller does for it.
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -195,7 +196,7 @@ void Connection::OnReadable() {
 void Connection::WatchWriting() {
   int descriptor = writable_descriptor_.load();
   if (descriptor < 0) {
-    descriptor = dup(stream_->descriptor());
+    descriptor = fcntl(stream_->descriptor(), F_DUPFD_CLOEXEC, 0);
     if (descriptor < 0) return Break(Status::FromErrno(errno, "dup"));
     writable_descriptor_ = descriptor;
   }

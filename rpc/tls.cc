@@ -58,9 +58,11 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsFiles& files
 }
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::LoadAndWatch(const TlsFiles& files,
-                                                                   v1::Role use) {
-  const std::string stamp = StampOf(files);  // Taken first, so that no change is missed.
-  ASSIGN_OR_RETURN(auto loaded, TlsCredentials::Load(files));
+                                                                   v1::Role use,
+                                                                   const TlsContents* contents) {
+  // Taken first, so that no change is missed.
+  const std::string stamp = contents == nullptr ? StampOf(files) : "";
+  ASSIGN_OR_RETURN(auto loaded, TlsCredentials::Load(files, contents));
   if (IsServerRole(use)) RETURN_IF_ERROR(loaded->CheckRole(use));
   LogCertificateProblems(*loaded, use);
   std::shared_ptr<TlsContext> context(new TlsContext(files, use, std::move(loaded)));

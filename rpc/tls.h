@@ -23,6 +23,12 @@ struct TlsFiles {
   bool empty() const { return ca.empty(); }
 };
 
+struct TlsContents {
+  std::string ca;
+  std::string certificate;
+  std::string key;
+};
+
 // Holds the credentials that new connections are made with. Thread-safe.
 class TlsContext {
  public:
@@ -32,8 +38,10 @@ class TlsContext {
   // Also starts a thread that reloads the files within a second of a change. `use` is the role that
   // the process works in; a server gets kPermission for a certificate of another role. One that is
   // not valid now is only logged, since a new file or a corrected clock mends that.
+  // With `contents`, only that thread touches the files.
   static Result<std::shared_ptr<const TlsContext>> LoadAndWatch(const TlsFiles& files,
-                                                                v1::Role use);
+                                                                v1::Role use,
+                                                                const TlsContents* contents = {});
   ~TlsContext();
 
   // Reads the files again. If they are incomplete, or peers would refuse them, the error says why

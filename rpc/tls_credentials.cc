@@ -63,11 +63,18 @@ Result<OpenSslPointer<SSL_CTX, SSL_CTX_free>> MakeContext(const SSL_METHOD* meth
 
 }  // namespace
 
-Result<std::shared_ptr<const TlsCredentials>> TlsCredentials::Load(const TlsFiles& from) {
+Result<std::shared_ptr<const TlsCredentials>> TlsCredentials::Load(const TlsFiles& from,
+                                                                   const TlsContents* contents) {
+  const auto given = [contents](std::string TlsContents::* file) {
+    return contents == nullptr ? nullptr : &(contents->*file);
+  };
   auto loaded = std::make_shared<TlsCredentials>();
-  ASSIGN_OR_RETURN(loaded->ca, LoadCertificateFile("CA certificate", from.ca));
-  ASSIGN_OR_RETURN(loaded->certificate, LoadCertificateFile("certificate", from.certificate));
-  ASSIGN_OR_RETURN(loaded->key, LoadKeyFile(from.key, loaded->certificate));
+  ASSIGN_OR_RETURN(loaded->ca,
+                   LoadCertificateFile("CA certificate", from.ca, given(&TlsContents::ca)));
+  ASSIGN_OR_RETURN(loaded->certificate, LoadCertificateFile("certificate", from.certificate,
+                                                            given(&TlsContents::certificate)));
+  ASSIGN_OR_RETURN(loaded->key,
+                   LoadKeyFile(from.key, loaded->certificate, given(&TlsContents::key)));
   const Result<CertificateIdentity> holder = IdentityOfCertificate(loaded->certificate.first());
   if (!holder) {
     return Fail(ErrorCode::kInvalidArgument, "{}: {}", from.certificate, holder.error().message());

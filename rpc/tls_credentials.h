@@ -14,8 +14,9 @@ namespace cairn {
 
 // Immutable once loaded, and then thread-safe. A connection keeps those that it was made with.
 struct TlsCredentials {
-  // Fails as LoadCertificateFile and LoadKeyFile do.
-  static Result<std::shared_ptr<const TlsCredentials>> Load(const TlsFiles& from);
+  // Fails as LoadCertificateFile and LoadKeyFile do. With `contents` it reads no file.
+  static Result<std::shared_ptr<const TlsCredentials>> Load(const TlsFiles& from,
+                                                            const TlsContents* contents = nullptr);
 
   // kUnauthenticated: peers that trust the same CA refuse the certificate at this time.
   Status CheckValid() const;

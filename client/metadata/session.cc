@@ -170,6 +170,8 @@ Status Session::SendOpen(Deadline deadline) {
   allowances_.Hear(opened, response.quotas());
   absl::MutexLock lock(&mu_);
   if (closed_) return OkStatus();
+  if (request.client_id() != client_id_)
+    return {ErrorCode::kUnavailable, "the session was abandoned while it was being opened"};
   if (current_ != opened) LOG_INFO("session opened session={}", opened);
   current_ = opened;
   heard_ = std::max(heard_, sent);

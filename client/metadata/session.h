@@ -77,7 +77,7 @@ class Session {
   void Describe(v1::SavedSession& saved);
   // One of these two follows Restore(). The first tells the leader which files are open.
   Status Reclaim(SessionId session, Deadline deadline);
-  // Takes a new client id. Fence() must follow.
+  // Takes a new client id, unless the leader has ended the session already. Fence() must follow.
   void Abandon(SessionId session);
   // If it waits for no leader, or in vain, the next session's open makes up for it.
   void Fence(SessionId session, const std::set<InodeId>& intact_files, bool awaits_leader);

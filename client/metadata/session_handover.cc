@@ -81,7 +81,8 @@ Status Session::Reclaim(SessionId session, Deadline deadline) {
 void Session::Abandon(SessionId session) {
   {
     const absl::MutexLock lock(&mu_);
-    client_id_ = RandomHex(16);
+    // Reclaim() may have opened the next session, and a new leader finds that by its client id.
+    if (current_ == session || current_ == SessionId()) client_id_ = RandomHex(16);
     check_soon_ = true;
   }
   Lost(session);

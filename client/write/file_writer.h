@@ -164,7 +164,8 @@ class FileWriter final : public ReadableFile {
     const absl::MutexLock lock(&mu_);
     return cursor;
   }
-  // The same for an error that neither cursor has seen. It advances only `shown`.
+  // The same for an error that neither cursor has seen. It advances only `shown`. After a lost
+  // session it ignores `shown`.
   Status ShowError(const WriteErrors::Cursor& taken, WriteErrors::Cursor& shown);
   bool HasErrorSince(WriteErrors::Cursor cursor) const;
   Status TakeUnreportedError();

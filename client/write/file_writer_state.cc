@@ -40,8 +40,9 @@ Status FileWriter::ShowError(const WriteErrors::Cursor& taken, WriteErrors::Curs
   const bool is_session_lost = session() != context_.metadata->session().Current();
   absl::MutexLock lock(&mu_);
   shown = std::max(shown, taken);
-  // Shells and exit(3) ignore it, and after a resume nothing else would stop a rename or an fsync.
-  if (is_session_lost) return errors_.Peek(shown);
+  // Shells, children and exit(3) ignore it, and after a resume nothing else would stop a rename or
+  // an fsync.
+  if (is_session_lost) return errors_.Peek(taken);
   Status error = errors_.Take(shown);
   if (!error.ok()) losses().OnToldToProgram(id());
   return error;

@@ -36,10 +36,8 @@ class WriteErrors {
     unreported_ = false;
     return last_;
   }
-  // The same, but the error stays unreported.
-  Status Peek(Cursor& cursor) const {
-    return std::exchange(cursor, count_) == count_ ? OkStatus() : last_;
-  }
+  // The same, but the cursor stays and the error stays unreported.
+  Status Peek(Cursor cursor) const { return cursor == count_ ? OkStatus() : last_; }
   Status TakeUnreported() { return std::exchange(unreported_, false) ? last_ : OkStatus(); }
 
   Status unreported() const { return unreported_ ? last_ : OkStatus(); }

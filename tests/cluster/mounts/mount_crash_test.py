@@ -6,6 +6,7 @@ import os
 import pathlib
 import random
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -243,6 +244,7 @@ def a_loss_has_its_new_path_and_outlasts_an_ignored_close():
                   f"os.rename('{c.mount}/new', '{c.mount}/old')")
         crash(c)
         c.resume("chunk", 1)
+        assert writer.ask("os.close(os.dup(files[0]))") == "EIO"  # as a child would
         assert [writer.ask(f"os.close(files[{number}])") for number in (0, 1)] == ["EIO", "EIO"]
         assert 'file has lost writes path="/old/a"' in log_of(c)
         cairn("resume", c.mount)
@@ -313,6 +315,47 @@ def the_death_of_a_host_names_a_file_that_was_only_mapped():
         evict(c, c.mount)
         events = c.cairn("events").stdout
         assert "it had at least 1 file open for writing. Paths: /mapped\n" in events, events
+
+
+def a_deletion_that_spans_crashes_is_undone_as_a_whole():
+    with cluster(meta=1, mounts=2) as c, program(c.mount) as remover:
+        tree = c.mount / "tree"
+        tree.mkdir()
+        for name in "ab":
+            (tree / name).write_text(name)
+        remover.do(f"os.unlink('{tree}/a')")
+        for _ in range(2):
+            settle(c)
+            crash(c)
+        remover.do(f"os.unlink('{tree}/b')", f"os.rmdir('{tree}')")
+        cairn("trash", "restore", tree)
+        assert sorted(os.listdir(tree)) == ["a", "b"]
+
+
+def the_recovery_needs_no_certificate_file():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        point, log = c.root / "home", c.root / "log"
+        point.mkdir()
+        for place in (c.root / "removed", point / "covered"):
+            shutil.copytree(c.directory / "tls", place)
+            options = f"no_unix,ca={place}/ca.crt,cert={place}/client.crt,key={place}/client.key"
+            before = set(mount_processes(c.directory))
+            run(binaries() / "cairn-fuse", source(c), point, "-o", f"{options},log={log}")
+            try:
+                shutil.rmtree(c.root / "removed", ignore_errors=True)
+                [pid] = set(mount_processes(c.directory)) - before
+                keeper = keeper_of(pid)
+                for crashes in (1, 2):
+                    os.kill(worker_of(keeper), signal.SIGKILL)
+                    wait_until(lambda crashes=crashes:
+                               log.read_text().count("recovered from the crash") == crashes,
+                               30, "the recovery")
+                (point / place.name).write_bytes(b"." * 99999)
+                cairn("umount", point)
+            finally:
+                run("umount", "-l", point, check=False)
+            log.unlink()
+            assert (c.mount / place.name).stat().st_size == 99999
 
 
 def an_idle_database_does_not_halt_its_user():
@@ -451,6 +494,23 @@ def kills_of_a_mount_that_only_reads_keep_its_lock():
                 assert is_locked(c.mounts[1] / "in/data")
             assert one() == other() == []
         assert not lost_paths(c)
+
+
+def a_mount_that_was_evicted_and_killed_keeps_its_next_session():
+    with cluster(meta=1, mounts=2) as c, program(c.mount) as holder:
+        (c.mounts[1] / "lock").touch()
+        settle(c)
+        os.kill(c.pid("client1"), signal.SIGSTOP)
+        # The next process then has no cached names to wait for, and asks for its session at once.
+        wait_until(lambda: any(int(each["silent_ms"]) > 5000 for each in c.status()["sessions"]),
+                   30, "the mount to fall silent")
+        evict(c, c.mount)
+        crash(c)
+        holder.do("fcntl.flock(at('lock'), fcntl.LOCK_EX)")
+        settle(c)
+        before = sessions(c)
+        crash(c)
+        assert is_locked(c.mounts[1] / "lock") and sessions(c) == before
 
 
 def every_write_is_there_once_or_its_file_is_named():
@@ -689,12 +749,14 @@ if __name__ == "__main__":
          the_event_has_the_path_that_another_mount_gave_the_file,
          the_death_of_a_host_names_the_small_log_of_a_shell,
          the_death_of_a_host_names_a_file_that_was_only_mapped,
+         a_deletion_that_spans_crashes_is_undone_as_a_whole, the_recovery_needs_no_certificate_file,
          an_idle_database_does_not_halt_its_user, a_second_crash_leaves_a_synced_file_writable,
          root_can_resume_the_mount_of_a_user, lost_changes_of_names_are_named,
          a_command_that_only_reads_is_repeated,
          an_outage_during_the_recovery_leaves_intact_files_unmarked,
          synchronous_changes_stay_synchronous, a_mount_of_a_read_only_export_keeps_its_session,
          kills_of_a_mount_that_only_reads_keep_its_lock,
+         a_mount_that_was_evicted_and_killed_keeps_its_next_session,
          every_write_is_there_once_or_its_file_is_named, a_job_a_watch_and_a_frozen_file_carry_on,
          a_job_that_has_read_an_incomplete_file_still_fails, a_worker_that_cannot_exit_is_replaced,
          a_mount_that_keeps_crashing_or_has_damaged_state_ends,

@@ -10,6 +10,7 @@ import sys
 import threading
 
 from harness import binaries, cluster, main, run, scaled, wait_until
+from mounts.accepted_writes_test import extra_mount
 from mounts.lost_session_test import Program, evict
 from mounts.mount_test import source, tls_options
 
@@ -189,6 +190,25 @@ def a_deletion_that_spans_an_upgrade_is_undone_as_a_whole():
         assert sorted(os.listdir(tree)) == ["a", "b"]
 
 
+def an_upgrade_leaks_no_socket():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        with extra_mount(c, "no_unix") as (point, pid):
+            def sockets():
+                with contextlib.suppress(FileNotFoundError):  # One has just been closed.
+                    return {each for each in descriptors_of(pid) if each.startswith("socket:")}
+
+            (point / "file").write_bytes(b"." * 9999)
+            cairn("sync", point)
+            c.pause("chunk", 1)  # The mount must wait until its socket is writable again.
+            (point / "file").write_bytes(os.urandom(32 << 20))
+            c.resume("chunk", 1)
+            cairn("sync", point)
+            before = sockets()
+            upgrade(point)
+            wait_until(lambda: len((sockets() or before) & before) == 1, 30,
+                       "all former sockets but the keeper's to close")
+
+
 def the_pause_is_short_with_ten_thousand_open_files():
     with cluster(meta=1) as c, program(c.mount) as holder:
         holder.do("len(files := [at(str(n), os.O_RDWR | os.O_CREAT) for n in range(10000)])",
@@ -303,6 +323,6 @@ if __name__ == "__main__":
     main(open_files_locks_and_mappings_carry_on, a_job_a_watch_and_a_frozen_file_carry_on,
          busy_programs_see_only_a_pause, the_pause_is_short_with_ten_thousand_open_files,
          a_switched_link_leads_to_the_new_release,
-         a_deletion_that_spans_an_upgrade_is_undone_as_a_whole,
+         a_deletion_that_spans_an_upgrade_is_undone_as_a_whole, an_upgrade_leaks_no_socket,
          the_running_program_goes_on_if_the_new_one_cannot, a_mount_that_covers_its_log_is_refused,
          a_mount_with_a_lost_session_is_upgraded_once_it_has_recovered)
