@@ -155,19 +155,23 @@ void CrashRecovery::RecordLostChanges() {
 
 void CrashRecovery::RecordLostWrites() {
   std::map<InodeId, std::vector<uint32_t>> users;
+  std::map<InodeId, uint64_t> generations;
   for (const RecordedWrites& record : state_.writes()) {
     if (record.users().empty()) continue;  // It was closed unwritten.
     if (record.state() != RecordedWrites::VOLATILE && !IsLost(record.change())) continue;
     users[InodeId(record.inode())].assign(record.users().begin(), record.users().end());
+    generations[InodeId(record.inode())] = record.generation();
   }
   // Part of such a write may be stored. If it was a mapped page, the kernel drops it.
   for (const v1::RecordedDescriptor& record : state_.descriptors()) {
-    if (std::ranges::count(work_.written_handles(), record.handle()) > 0)
-      users[InodeOfRecord(record)].push_back(record.saved().opener().uid());
+    if (std::ranges::count(work_.written_handles(), record.handle()) == 0) continue;
+    users[InodeOfRecord(record)].push_back(record.saved().opener().uid());
+    generations[InodeOfRecord(record)] = UINT64_MAX;  // It may follow any truncation.
   }
   v1::LossMark mark;
-  mark.set_generation(UINT64_MAX);  // No truncation is newer.
+  mark.set_has_crashed(true);
   for (const auto& [file, of_file] : users) {
+    mark.set_generation(generations.at(file));  // Another mount may have rewritten the file since.
     lost_files_.insert(file);
     users_with_losses_.insert(of_file.begin(), of_file.end());
     mount_.session.losses().RecordWrite(file, v1::MountLoss::CAUSE_CRASHED, LostInCrash(), mark,

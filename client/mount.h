@@ -419,7 +419,7 @@ class Mount final : public MountedFileSystem {
   Outcome Written(FileHandle& handle, Outcome outcome) {
     // A call that fails may have written a part.
     if (internal::StatusOf(outcome).ok() || !handle.writer().IsClean())
-      work_.OnWritten(handle.inode, handle.opener().uid);
+      work_.OnWritten(handle.inode, handle.opener().uid, handle.writer().CurrentGeneration());
     return outcome;
   }
   template <typename Outcome>

@@ -213,7 +213,8 @@ Status Mount::Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
     if (flags == kOfPage)
       mapped_holes_.BeforePageWrite(handle.file(), {offset, offset + data.size()});
     const bool is_synced = flags != kOfPage && (flags & O_DSYNC) != 0;
-    if (is_synced) work_.OnWritten(handle.inode, handle.opener().uid);
+    if (is_synced)
+      work_.OnWritten(handle.inode, handle.opener().uid, handle.writer().CurrentGeneration());
     const uint64_t begun = is_synced ? work_.BeginSync(handle.inode) : 0;
     Status status = file_operations_.Write(uid, handle, offset, data, flags);
     if (is_synced && status.ok() && work_.EndSync(handle.inode, begun)) return status;

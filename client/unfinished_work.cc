@@ -52,6 +52,7 @@ void UnfinishedWork::Store(InodeId file, const Writes& writes, RecordedWrites& r
   record.set_inode(file.value);
   record.set_state(writes.state);
   record.set_change(writes.change);
+  record.set_generation(writes.generation);
   record.mutable_users()->Assign(writes.users.begin(), writes.users.end());
   auto [directory, name] = mount_.session.names().OnlyPlaceOf(file);
   record.set_directory(directory.value);
@@ -60,7 +61,7 @@ void UnfinishedWork::Store(InodeId file, const Writes& writes, RecordedWrites& r
   records_->Put(CrashState::kWritesFieldNumber, file.value, record);
 }
 
-void UnfinishedWork::OnWritten(InodeId file, uint32_t user) {
+void UnfinishedWork::OnWritten(InodeId file, uint32_t user, uint64_t generation) {
   if (records_ == nullptr) return;
   const absl::MutexLock lock(&mu_);
   const auto [entry, is_new] = files_.try_emplace(file);
@@ -68,7 +69,8 @@ void UnfinishedWork::OnWritten(InodeId file, uint32_t user) {
   writes.last_write = ++writes_;
   const bool was_volatile = !is_new && writes.state == RecordedWrites::VOLATILE;
   const bool knows_user = std::ranges::count(writes.users, user) > 0;
-  if (was_volatile && knows_user) return;
+  if (was_volatile && knows_user && generation <= writes.generation) return;
+  writes.generation = std::max(writes.generation, generation);
   if (!knows_user) writes.users.push_back(user);
   writes.state = RecordedWrites::VOLATILE;
   thread_local RecordedWrites record;

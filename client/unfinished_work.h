@@ -39,7 +39,7 @@ class UnfinishedWork {
 
   // These follow the call that they describe.
 
-  void OnWritten(InodeId file, uint32_t user);
+  void OnWritten(InodeId file, uint32_t user, uint64_t generation);
   // The file has been written, or a descriptor that could write it has been closed.
   void OnCommitted(InodeId file);
   // Without a directory, the attributes of the inode have changed.
@@ -63,6 +63,7 @@ class UnfinishedWork {
   struct Writes {
     State state = v1::RecordedWrites::VOLATILE;
     uint64_t last_write = 0;  // Compared with `writes_`.
+    uint64_t generation = 0;
     uint64_t change = 0;
     absl::InlinedVector<uint32_t, 2> users;
   };

@@ -230,6 +230,7 @@ class FileWriter final : public ReadableFile {
   void RemoveReader();
   bool HasHandles() const;
   bool HasWritableHandles() const;
+  uint64_t CurrentGeneration() const;
   // Returns whether the file is closed and committed, and its intent is about to end.
   bool IsEndingIntent() const;
   // The file has lost its last name. Its writes are abandoned with its last handle.

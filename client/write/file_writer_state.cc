@@ -291,6 +291,11 @@ bool FileWriter::IsUnlinked() const {
   return references_.unlinked();
 }
 
+uint64_t FileWriter::CurrentGeneration() const {
+  absl::MutexLock lock(&mu_);
+  return contents_.map().generation();
+}
+
 bool FileWriter::HasWritableHandles() const {
   absl::MutexLock lock(&mu_);
   return references_.has_writers();

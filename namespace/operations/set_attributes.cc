@@ -118,7 +118,8 @@ void SetTimes(const v1::SetAttributesRequest& request, const v1::Time& now,
 
 bool IsRewrittenSince(const v1::LossMark& loss, const v1::InodeRecord& inode) {
   // The end of the writer's session also cuts a file to its committed size.
-  const bool may_be_abandoned = loss.has_modify_time() && inode.attributes().size() == 0;
+  const bool may_be_abandoned =
+      (loss.has_modify_time() || loss.has_crashed()) && inode.attributes().size() == 0;
   if (!may_be_abandoned && SmallestCutSince(inode, loss.generation()) == 0U) return true;
   const v1::Time& time = inode.attributes().modify_time();
   return loss.has_modify_time() &&

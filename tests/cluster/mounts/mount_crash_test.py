@@ -317,6 +317,29 @@ def the_death_of_a_host_names_a_file_that_was_only_mapped():
         assert "it had at least 1 file open for writing. Paths: /mapped\n" in events, events
 
 
+def a_file_that_another_mount_has_rewritten_is_not_marked():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as writer:
+        names = ("empty", "emptied", "truncated", "rewritten", "rewritten-empty")
+        for name in names:
+            (c.mounts[1] / name).write_bytes(b"" if name.endswith("empty") else b"o" * 99999)
+        run("sync", *(c.mounts[1] / name for name in names))
+        writer.do(f"(files := [at(name, os.O_WRONLY | os.O_APPEND) for name in {names}])",
+                  "os.write(files[2], b'x' * 99999)", "os.ftruncate(files[2], 0)",
+                  "os.write(files[2], b'y' * 99999)", "os.fsync(files[2])",
+                  "os.ftruncate(files[1], 0)")
+        c.pause("chunk", 1)
+        writer.do("[os.write(file, b'lost' * 9999) for file in files]")
+        os.kill(c.pid("client1"), signal.SIGSTOP)
+        c.resume("chunk", 1)
+        evict(c, c.mount)
+        for name in names[3:]:
+            run("sh", "-c", 'seq 99999 >"$0" && sync "$0"', c.mounts[1] / name)
+        crash(c)
+        cairn("sync", c.mount, check=False)
+        marked = cairn("sync", "--list-incomplete", c.mounts[1], check=False).stdout
+        assert sorted(map(os.path.basename, marked.split())) == sorted(names[:3]), marked
+
+
 def a_deletion_that_spans_crashes_is_undone_as_a_whole():
     with cluster(meta=1, mounts=2) as c, program(c.mount) as remover:
         tree = c.mount / "tree"
@@ -749,6 +772,7 @@ if __name__ == "__main__":
          the_event_has_the_path_that_another_mount_gave_the_file,
          the_death_of_a_host_names_the_small_log_of_a_shell,
          the_death_of_a_host_names_a_file_that_was_only_mapped,
+         a_file_that_another_mount_has_rewritten_is_not_marked,
          a_deletion_that_spans_crashes_is_undone_as_a_whole, the_recovery_needs_no_certificate_file,
          an_idle_database_does_not_halt_its_user, a_second_crash_leaves_a_synced_file_writable,
          root_can_resume_the_mount_of_a_user, lost_changes_of_names_are_named,
