@@ -19,7 +19,7 @@ from harness import Cluster, cluster, run  # noqa: E402
 def cpu_seconds(c: Cluster):
     ticks = 0
     for path in (c.directory / "run").glob("*.pid"):
-        pid = path.read_text().split()[0]
+        pid = c.pid(path.stem)
         fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1]
         ticks += sum(int(word) for word in fields.split()[11:13])
     return ticks / os.sysconf("SC_CLK_TCK")
