@@ -141,7 +141,7 @@ bool LocalNamespace::SpeaksForCallerOf(const v1::Command& command) const {
 bool LocalNamespace::GrowsPastReservation(const v1::CommitWriteRequest& request) const {
   if (request.has_inline_data()) return false;
   const InodeId inode(request.inode());
-  const std::optional<v1::InodeRecord> record = FindRecord(inode);
+  const RecordPtr record = FindRecord(inode);
   if (!record || !record->has_file() || request.end() <= record->attributes().size()) return false;
   const auto intent = LoadRow<v1::ExtendRecord>(rows_, schema::ExtendKey(inode));
   if (!intent || !*intent) return true;
@@ -155,7 +155,7 @@ bool LocalNamespace::GrowsPastReservation(const v1::CommitWriteRequest& request)
 // Without the row of an Extend, a fence would not name the file that is written (rule L1).
 bool LocalNamespace::PrecedesData(const v1::Command& command, InodeId inode) const {
   if (!command.has_extend() && !command.set_attributes().has_size()) return false;
-  const std::optional<v1::InodeRecord> record = FindRecord(inode);
+  const RecordPtr record = FindRecord(inode);
   if (!record) return false;
   const uint64_t size = record->attributes().size();
   if (!command.has_extend()) return command.set_attributes().size() > size;
@@ -219,11 +219,13 @@ std::optional<Result<LocalNamespace::Applied>> LocalNamespace::Apply(v1::Command
   const InodeId checked = outcome->inode() != 0 || !command.has_rename()
                               ? InodeId(outcome->inode())
                               : InodeId(command.rename().new_parent());
-  const std::optional<v1::InodeRecord> record = FindRecord(checked);
+  const RecordPtr record = FindRecord(checked);
   if (made != InodeId() && record && record->has_file()) {
     command.set_layout_generation(record->file().layout().generation());
   }
-  change.set_command(command.SerializeAsString());
+  constexpr size_t kSpaceForAmendment = 16;  // ConfirmClosed() need not copy a file's data then.
+  change.mutable_command()->reserve(command.ByteSizeLong() + kSpaceForAmendment);
+  command.SerializeToString(change.mutable_command());
   change.set_inode(checked.value);
   change.set_version(record ? record->attributes().version() : 0);
   return Applied{*std::move(outcome), std::move(txn->TakeChangeSets().front())};
@@ -261,7 +263,7 @@ void LocalNamespace::FollowChanges(const ChangeSet& changes, v1::QueuedChange& c
 
 void LocalNamespace::NoteUse(InodeId inode, v1::QueuedChange& change) {
   DelegatedInode& state = *rows_.Find(inode);
-  const std::optional<v1::InodeRecord> record = FindRecord(inode);
+  const RecordPtr record = FindRecord(inode);
   if (!record || (record->attributes().links() == 0 && !state.open)) {
     state.last_change = queue_.newest() + 1;
     rows_.MarkGone(inode);
@@ -281,12 +283,12 @@ void LocalNamespace::SetOpen(InodeId inode, bool open) {
 
 std::optional<LocalReply> LocalNamespace::Open(const v1::OpenRequest& request) {
   const InodeId inode(request.inode());
-  std::optional<v1::InodeRecord> record = FindRecord(inode);
+  const RecordPtr record = FindRecord(inode);
   if (!record) return std::nullopt;
   LocalReply reply = Refusal(CheckOpen(*record, request.caller(), request.flags()));
   if (!reply.status.ok()) return reply;
   if (IsRegularFile(*record)) SetOpen(inode, true);
-  reply.entry = LeasedEntry(*std::move(record));
+  reply.entry = LeasedEntry(*record);
   return reply;
 }
 
@@ -347,11 +349,11 @@ bool LocalNamespace::EndIntent(InodeId inode) {
   v1::Command end;
   end.mutable_end_extend()->set_session(session_.value);
   end.mutable_end_extend()->add_inodes(inode.value);
-  return FindRecord(inode) && RunAtClose(std::move(end), inode, /*stays_open=*/true);
+  return FindRecord(inode) != nullptr && RunAtClose(std::move(end), inode, /*stays_open=*/true);
 }
 
 bool LocalNamespace::Close(InodeId inode) {
-  const std::optional<v1::InodeRecord> record = FindRecord(inode);
+  const RecordPtr record = FindRecord(inode);
   if (!record) return false;
   if (record->attributes().links() > 0) {
     SetOpen(inode, false);
@@ -366,9 +368,9 @@ bool LocalNamespace::Close(InodeId inode) {
 LocalReply LocalNamespace::ReplyTo(const v1::Command& command, const v1::Outcome& outcome,
                                    const CommandTargets& targets, const Before& before) const {
   LocalReply reply;
-  std::optional<v1::InodeRecord> record = FindRecord(InodeId(outcome.inode()));
+  const RecordPtr record = FindRecord(InodeId(outcome.inode()));
   if (!RemovesName(command)) {
-    if (record) reply.entry = LeasedEntry(*std::move(record));
+    if (record) reply.entry = LeasedEntry(*record);
     reply.entry.set_created(outcome.created());
     for (const NamedEntry& entry : targets.entries) {
       *reply.entry.add_also() = WitnessOf(entry.directory);
@@ -388,9 +390,17 @@ LocalReply LocalNamespace::ReplyTo(const v1::Command& command, const v1::Outcome
 
 // ---- Queries ----
 
-std::optional<v1::InodeRecord> LocalNamespace::FindRecord(InodeId inode) const {
-  if (rows_.Find(inode) == nullptr) return std::nullopt;
-  return LoadRow<v1::InodeRecord>(rows_, schema::InodeKey(inode)).value_or(std::nullopt);
+LocalNamespace::RecordPtr LocalNamespace::FindRecord(InodeId inode) const {
+  const DelegatedInode* state = rows_.Find(inode);
+  if (state == nullptr) return nullptr;
+  const auto row = rows_.all().find(schema::InodeKey(inode));
+  if (row == rows_.all().end()) return nullptr;
+  ParsedRow& last = state->is_directory ? last_directory_ : last_file_;
+  if (last.record != nullptr && last.bytes == row->second) return last.record;
+  auto record = std::make_shared<v1::InodeRecord>();
+  if (!ParseRow(row->first, row->second, *record).ok()) return nullptr;
+  last.bytes = row->second;
+  return last.record = std::move(record);
 }
 
 InodeId LocalNamespace::ChildOf(const NamedEntry& entry) const {
@@ -413,8 +423,8 @@ v1::EntryResponse LocalNamespace::LeasedEntry(v1::InodeRecord record) const {
 
 v1::Witness LocalNamespace::WitnessOf(InodeId inode) const {
   v1::Witness witness;
-  if (std::optional<v1::InodeRecord> record = FindRecord(inode)) {
-    witness.mutable_attributes()->Swap(record->mutable_attributes());
+  if (const RecordPtr record = FindRecord(inode)) {
+    *witness.mutable_attributes() = record->attributes();
     witness.set_lease(LeaseOf(inode));
   }
   return witness;
@@ -422,25 +432,24 @@ v1::Witness LocalNamespace::WitnessOf(InodeId inode) const {
 
 std::optional<DelegatedName> LocalNamespace::FindName(InodeId directory,
                                                       std::string_view name) const {
-  std::optional<v1::InodeRecord> record = FindRecord(directory);
+  const RecordPtr record = FindRecord(directory);
   if (!record || !IsDirectory(*record)) return std::nullopt;
   const auto entry = FindEntry(rows_, directory, name);
   (void)rows_.TakeMissing();
   if (!entry) return std::nullopt;
-  return DelegatedName{std::move(*record->mutable_attributes()),
-                       *entry ? InodeId((*entry)->inode()) : InodeId()};
+  return DelegatedName{record->attributes(), *entry ? InodeId((*entry)->inode()) : InodeId()};
 }
 
 std::optional<Result<v1::EntryResponse>> LocalNamespace::Answer(
     const v1::GetAttributesRequest& request) const {
-  std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  const RecordPtr record = FindRecord(InodeId(request.inode()));
   if (!record) return std::nullopt;
-  return LeasedEntry(*std::move(record));
+  return LeasedEntry(*record);
 }
 
 std::optional<Result<v1::CheckAccessResponse>> LocalNamespace::Answer(
     const v1::CheckAccessRequest& request) const {
-  const std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  const RecordPtr record = FindRecord(InodeId(request.inode()));
   if (!record) return std::nullopt;
   const Status status = CheckAccess(record->attributes(), request.caller(), request.mask() & 7);
   return status.ok() ? Result<v1::CheckAccessResponse>() : Fail(status);
@@ -448,10 +457,10 @@ std::optional<Result<v1::CheckAccessResponse>> LocalNamespace::Answer(
 
 std::optional<Result<v1::ReadSymlinkResponse>> LocalNamespace::Answer(
     const v1::ReadSymlinkRequest& request) const {
-  std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  const RecordPtr record = FindRecord(InodeId(request.inode()));
   if (!record || !IsSymlink(*record)) return std::nullopt;
   v1::ReadSymlinkResponse response;
-  response.set_target(std::move(*record->mutable_symlink_target()));
+  response.set_target(record->symlink_target());
   return response;
 }
 
@@ -472,14 +481,14 @@ std::optional<Result<v1::ReadDirectoryResponse>> LocalNamespace::Answer(
 
 std::optional<Result<v1::GetXattrResponse>> LocalNamespace::Answer(
     const v1::GetXattrRequest& request) const {
-  const std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  const RecordPtr record = FindRecord(InodeId(request.inode()));
   if (!record) return std::nullopt;
   return ReadXattr(rows_, record->attributes(), request);
 }
 
 std::optional<Result<v1::ListXattrsResponse>> LocalNamespace::Answer(
     const v1::ListXattrsRequest& request) const {
-  const std::optional<v1::InodeRecord> record = FindRecord(InodeId(request.inode()));
+  const RecordPtr record = FindRecord(InodeId(request.inode()));
   if (!record) return std::nullopt;
   return ListXattrNames(rows_, record->attributes(), request);
 }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -84,6 +85,11 @@ class LocalNamespace {
     v1::Outcome outcome;
     ChangeSet changes;
   };
+  using RecordPtr = std::shared_ptr<const v1::InodeRecord>;
+  struct ParsedRow {
+    std::string bytes;
+    RecordPtr record;
+  };
 
   std::optional<LocalReply> Lock(v1::Command command, InodeId& missing);
   std::optional<LocalReply> Open(const v1::OpenRequest& request);
@@ -101,7 +107,7 @@ class LocalNamespace {
   LocalReply ReplyTo(const v1::Command& command, const v1::Outcome& outcome,
                      const CommandTargets& targets, const Before& before) const;
 
-  std::optional<v1::InodeRecord> FindRecord(InodeId inode) const;
+  RecordPtr FindRecord(InodeId inode) const;  // It may return null.
   InodeId ChildOf(const NamedEntry& entry) const;
   v1::LeaseMode LeaseOf(InodeId inode) const;
   v1::EntryResponse LeasedEntry(v1::InodeRecord record) const;
@@ -113,6 +119,9 @@ class LocalNamespace {
   SessionId session_;
   std::optional<v1::Confinement> confinement_;
   std::vector<IdRange> ids_;  // None is empty, and the oldest comes first.
+  // Creating a file reads its row, and that of its directory, several times between two changes.
+  mutable ParsedRow last_directory_;
+  mutable ParsedRow last_file_;
 };
 
 }  // namespace cairn::client
