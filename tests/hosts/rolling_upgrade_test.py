@@ -96,13 +96,14 @@ def users_see_no_error_during_an_upgrade_and_a_step_back(cluster):
 
 def mounts_of_systemd_survive_an_upgrade_and_a_crash(cluster):
     clients = [cluster.hosts[name] for name in cluster.clients]
-    worker = "$(grep -lsx cairn-fuse /proc/[0-9]*/comm | cut -d/ -f3)"
+    worker = "$(grep -lsx mount.cairn /proc/[0-9]*/comm | cut -d/ -f3)"
     runs_installed_program = f"[ /proc/{worker}/exe -ef /usr/bin/cairn-fuse ]"
     for host in clients:
         host.run("systemctl restart mnt-cairn.mount; rm /run/workload.stop")
     clients[0].run("rm -r /mnt/cairn/workload")
     with cluster.under_load():
         for host in clients:
+            host.run(runs_installed_program)
             host.run("dpkg --install /srv/packages/cairn-client_*.deb")
             assert host.run(runs_installed_program, check=False).returncode != 0
         cluster.play("rolling_upgrade")
@@ -115,7 +116,7 @@ def mounts_of_systemd_survive_an_upgrade_and_a_crash(cluster):
     cluster.expect_every_byte()
     for host in clients:
         host.run("systemctl stop mnt-cairn.mount")
-        processes = "grep -hsxE 'cairn-(fuse|keeper)' /proc/[0-9]*/comm"
+        processes = "grep -hsxE 'mount.cairn|cairn-keeper' /proc/[0-9]*/comm"
         wait_until(lambda: not host.run(processes, check=False).stdout, 30,
                    "both processes of the mount to end")
 
