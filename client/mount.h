@@ -215,7 +215,7 @@ class Mount final : public MountedFileSystem {
   Status Allocate(uint32_t uid, const OpenFilePtr& file, int mode, uint64_t offset,
                   uint64_t length) override {
     return RunLeased(file, [&](FileHandle& handle) {
-      return Written(handle, range_operations_.Allocate(uid, handle, mode, offset, length));
+      return Written(uid, handle, range_operations_.Allocate(uid, handle, mode, offset, length));
     });
   }
   Result<uint64_t> Seek(const OpenFilePtr& file, uint64_t offset, int whence) override {
@@ -235,7 +235,7 @@ class Mount final : public MountedFileSystem {
     return RunLeased(from.file, [&](FileHandle& source) {
       return RunLeased(to, [&](FileHandle& target) {
         const RangeOperations::Source range{source, from.offset, from.length};
-        return Written(target, range_operations_.CopyRange(uid, range, target, offset));
+        return Written(uid, target, range_operations_.CopyRange(uid, range, target, offset));
       });
     });
   }
@@ -415,11 +415,16 @@ class Mount final : public MountedFileSystem {
     if (internal::StatusOf(outcome).ok()) recorder_.OnAttributesChanged(who.uid, inode);
     return outcome;
   }
+  // The writer may have inherited the descriptor from another user, as with `sudo job >log`.
+  void RecordWrite(uint32_t uid, FileHandle& handle) {
+    const uint64_t generation = handle.writer().CurrentGeneration();
+    work_.OnWritten(handle.inode, handle.opener().uid, generation);
+    if (uid != handle.opener().uid && uid != 0) work_.OnWritten(handle.inode, uid, generation);
+  }
   template <typename Outcome>
-  Outcome Written(FileHandle& handle, Outcome outcome) {
+  Outcome Written(uint32_t uid, FileHandle& handle, Outcome outcome) {
     // A call that fails may have written a part.
-    if (internal::StatusOf(outcome).ok() || !handle.writer().IsClean())
-      work_.OnWritten(handle.inode, handle.opener().uid, handle.writer().CurrentGeneration());
+    if (internal::StatusOf(outcome).ok() || !handle.writer().IsClean()) RecordWrite(uid, handle);
     return outcome;
   }
   template <typename Outcome>

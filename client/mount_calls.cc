@@ -213,12 +213,11 @@ Status Mount::Write(uint32_t uid, const OpenFilePtr& file, uint64_t offset,
     if (flags == kOfPage)
       mapped_holes_.BeforePageWrite(handle.file(), {offset, offset + data.size()});
     const bool is_synced = flags != kOfPage && (flags & O_DSYNC) != 0;
-    if (is_synced)
-      work_.OnWritten(handle.inode, handle.opener().uid, handle.writer().CurrentGeneration());
+    if (is_synced) RecordWrite(uid, handle);
     const uint64_t begun = is_synced ? work_.BeginSync(handle.inode) : 0;
     Status status = file_operations_.Write(uid, handle, offset, data, flags);
     if (is_synced && status.ok() && work_.EndSync(handle.inode, begun)) return status;
-    return Written(handle, std::move(status));
+    return Written(uid, handle, std::move(status));
   });
   if (written.ok()) return written;
   const OpenFilePtr newest = reopener_.Newest(file);

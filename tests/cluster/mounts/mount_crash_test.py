@@ -206,6 +206,22 @@ def a_loss_is_named_and_halts_only_the_users_that_it_concerns():
         assert marked.split() == [str(c.mounts[1] / "copy")], marked
 
 
+def a_loss_through_an_inherited_descriptor_halts_its_writer():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as job:
+        for path in (c.root, c.mount):
+            path.chmod(0o777)
+        (c.mount / "out").write_bytes(b"o" * 99999)
+        job.do("(out := at('out', os.O_WRONLY | os.O_APPEND))")
+        become(job, ADA)
+        settle(c)
+        c.pause("chunk", 1)
+        job.do("os.write(out, b'lost')")
+        crash(c)
+        c.resume("chunk", 1)
+        assert [as_user(uid, 'touch "$0"', c.mount / "done").returncode
+                for uid in (ADA, BEN)] == [1, 0]
+
+
 def a_user_who_has_synced_goes_on_after_the_loss_of_another():
     changes = {"extended": "os.pwrite({}, b'x' * 5000, 100_000)", "cut": "os.ftruncate({}, 10)",
                "touched": "os.utime({}, (1, 1))", "overwritten": "os.pwrite({}, b'x', 0)"}
@@ -788,4 +804,5 @@ if __name__ == "__main__":
          a_crash_during_the_last_flush_is_reported,
          a_later_loss_in_a_working_directory_has_its_whole_path,
          a_user_who_has_synced_goes_on_after_the_loss_of_another,
+         a_loss_through_an_inherited_descriptor_halts_its_writer,
          a_hard_mount_keeps_its_lock_through_an_outage_and_can_be_ended)
