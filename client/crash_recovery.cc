@@ -63,9 +63,10 @@ Result<std::vector<OpenFilePtr>> CrashRecovery::Run() {
   RecordLostWrites();
   std::string obstacle(FindObstacle());
   // The leader evicts a mount without a listener after a second, if it needs one of its leases.
+  // Others could then use the files that have lost writes, before the fence has marked them.
   parts_.events.HoldRecalls();
   const bool takes_leases = mount_.options.buffers.consistency.level == Consistency::kStrong;
-  if (obstacle.empty() && takes_leases) parts_.events.Start();
+  if (session_ != SessionId() && takes_leases) parts_.events.Start();
   // This process cannot revoke what the kernel has cached, so no lease may pass on yet (rule L3).
   std::this_thread::sleep_for(RestoreTime(work_.caches_expire()) - SystemClock().Now());
   mount_.metadata.delegation().Start();

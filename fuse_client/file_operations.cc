@@ -19,9 +19,10 @@ namespace {
 
 void PutHandle(fuse_req_t request, MountedFileSystem::Opened& opened, fuse_file_info* file) {
   const bool is_writable = (file->flags & O_ACCMODE) != O_RDONLY;
+  const OpenFilePtr open_file = std::move(opened.file);  // The release may overtake the caller.
   file->fh = ContextOf(request).open_files.Add(
-      std::make_shared<Handle>(opened.file, is_writable, ScopesOf(request).Now(opened.entry)));
-  FileSystemOf(request).RecordOpen(file->fh, opened.file, KernelLink::CallingRequest());
+      std::make_shared<Handle>(open_file, is_writable, ScopesOf(request).Now(opened.entry)));
+  FileSystemOf(request).RecordOpen(file->fh, open_file, KernelLink::CallingRequest());
   // Cached pages would hide that a job reads an incomplete file.
   file->keep_cache =
       opened.entry.keep_cache && (is_writable || !opened.entry.is_incomplete) ? 1 : 0;

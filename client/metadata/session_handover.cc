@@ -96,6 +96,13 @@ void Session::Fence(SessionId session, const std::set<InodeId>& intact_files, bo
   request.set_session(session.value);
   request.set_has_crashed(true);
   SaveInodes(intact_files | std::views::take(kMaxIntactFiles), request.mutable_intact_files());
+  for (const LossLog::PendingMark& pending : losses_.ListPendingMarks()) {
+    if (std::cmp_equal(request.lost_files_size(), kMaxIntactFiles)) break;
+    if (!pending.mark.has_crashed()) continue;
+    v1::LostFile& lost = *request.add_lost_files();
+    lost.set_inode(pending.file.value);
+    lost.set_generation(pending.mark.generation());
+  }
   {
     const absl::MutexLock lock(&mu_);
     fence_ = std::move(request);

@@ -159,15 +159,16 @@ void HandleCloseSession(
     const HandlerParts& parts,
     const PendingRequest<v1::CloseSessionRequest, v1::CloseSessionResponse>& call) {
   if (call.request().has_crashed()) {
-    const auto& intact = call.request().intact_files();
-    if (std::cmp_greater(intact.size(), kMaxIntactFiles))
+    const int files =
+        std::max(call.request().intact_files_size(), call.request().lost_files_size());
+    if (std::cmp_greater(files, kMaxIntactFiles))
       return call.Fail(Status(ErrorCode::kTooLarge, "the request lists too many files"));
     const auto done = [call](const Status& status) {
       if (!status.ok()) return call.Fail(status);
       LOG_WARN("session of a crashed mount closed session={}", call.session());
       call.Reply({});
     };
-    return parts.keeper.CloseCrashed(call.session(), {intact.begin(), intact.end()}, done);
+    return parts.keeper.CloseCrashed(call.session(), call.request(), done);
   }
   v1::Command command;
   command.mutable_close_session()->set_session(call.session().value);

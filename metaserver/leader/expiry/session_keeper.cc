@@ -136,11 +136,11 @@ void SessionKeeper::ShutOut(SessionId session, std::function<void(const Status&)
   ProposeFence(session, std::move(command), std::move(done));
 }
 
-void SessionKeeper::CloseCrashed(SessionId session, const std::vector<uint64_t>& intact_files,
+void SessionKeeper::CloseCrashed(SessionId session, const v1::CloseSessionRequest& request,
                                  std::function<void(const Status&)> done) {
   v1::Command command;
-  *command.mutable_close_session()->mutable_intact_files() = {intact_files.begin(),
-                                                              intact_files.end()};
+  *command.mutable_close_session()->mutable_intact_files() = request.intact_files();
+  *command.mutable_close_session()->mutable_lost_files() = request.lost_files();
   ProposeFence(session, std::move(command), std::move(done));
 }
 

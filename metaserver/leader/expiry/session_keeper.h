@@ -38,7 +38,7 @@ class SessionKeeper {
   // knows that (rule L1).
   void ShutOut(SessionId session, std::function<void(const Status&)> done);
   // The same for a mount that knows which of its files are intact (decision 0073).
-  void CloseCrashed(SessionId session, const std::vector<uint64_t>& intact_files,
+  void CloseCrashed(SessionId session, const v1::CloseSessionRequest& request,
                     std::function<void(const Status&)> done);
   // The session has closed itself. If it had been shut out before, its fence still has to pass.
   void OnClosed(SessionId session);

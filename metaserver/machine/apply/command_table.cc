@@ -98,7 +98,8 @@ uint32_t VersionFor(const v1::OpenSessionCommand& open) {
 }
 
 uint32_t VersionFor(const v1::CloseSessionCommand& close) {
-  const bool plain = close.intact_files().empty() && close.writable_files().empty();
+  const bool plain =
+      close.intact_files().empty() && close.writable_files().empty() && close.lost_files().empty();
   return plain ? kFirstClusterVersion : kSharedHostsClusterVersion;
 }
 

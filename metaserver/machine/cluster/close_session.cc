@@ -14,6 +14,7 @@
 #include "metaserver/machine/rows/seeded_bug.h"
 #include "namespace/operations/drop_link.h"
 #include "namespace/operations/extenders.h"
+#include "namespace/operations/file_cuts.h"
 #include "namespace/rows/ancestor_walk.h"
 #include "namespace/rows/scan_rows.h"
 
@@ -67,6 +68,26 @@ Status MarkUnfinishedOutputs(SessionId session, std::vector<InodeId> written,
     const v1::Time& begun = file.size() == 0 ? file.change_time() : file.birth_time();
     if (file.links() == 0 || begun.seconds() < *locked_since) continue;
     file.set_is_incomplete(true);
+    txn.StoreInode(*inode);
+  }
+  return OkStatus();
+}
+
+// A session that is confined may mark only the files that it is known to write. Its successor marks
+// the others a little later.
+Status MarkLostFiles(const v1::SessionRecord& session, const v1::CloseSessionCommand& close,
+                     const std::vector<InodeId>& written, MetadataTransaction& txn) {
+  const bool is_confined = session.has_user() || session.export_serial() != 0;
+  const std::set<InodeId> known(written.begin(), written.end());
+  for (const v1::LostFile& lost : close.lost_files()) {
+    const InodeId id(lost.inode());
+    if (is_confined && !known.contains(id)) continue;
+    ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
+    if (!inode || !IsRegularFile(*inode) || inode->attributes().is_incomplete() ||
+        SmallestCutSince(*inode, lost.generation()) == 0U) {
+      continue;
+    }
+    inode->mutable_attributes()->set_is_incomplete(true);
     txn.StoreInode(*inode);
   }
   return OkStatus();
@@ -191,6 +212,7 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   RETURN_IF_ERROR(txn.EraseAll(schema::ReplyPrefix(id)));
   RETURN_IF_ERROR(txn.EraseAll(schema::DelegationPrefix(id)));
   RETURN_IF_ERROR(EraseAllowances(id, txn));
+  RETURN_IF_ERROR(MarkLostFiles(*session, command.close_session(), written, txn));
   RETURN_IF_ERROR(CutItsFiles(id, written, txn));
   const auto& listed = command.close_session().intact_files();
   const std::set<uint64_t> intact(listed.begin(), listed.end());

@@ -333,6 +333,20 @@ def the_death_of_a_host_names_a_file_that_was_only_mapped():
         assert "it had at least 1 file open for writing. Paths: /mapped\n" in events, events
 
 
+def no_other_mount_gets_a_damaged_file_before_its_mark():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as writer:
+        (c.mount / "file").write_bytes(b"o" * 99999)
+        writer.do("(file := at('file', os.O_WRONLY | os.O_TRUNC))")
+        settle(c)
+        c.pause("chunk", 1)
+        writer.do("os.write(file, b'n' * 199999)", "os.close(file)")
+        os.kill(c.pid("client1"), signal.SIGKILL)
+        c.resume("chunk", 1)
+        cairn("clone", c.mounts[1] / "file", c.mounts[1] / "clone")
+        marked = cairn("sync", "--list-incomplete", c.mounts[1], check=False).stdout
+        assert sorted(map(os.path.basename, marked.split())) == ["clone", "file"], marked
+
+
 def a_file_that_another_mount_has_rewritten_is_not_marked():
     with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as writer:
         names = ("empty", "emptied", "truncated", "rewritten", "rewritten-empty")
@@ -789,6 +803,7 @@ if __name__ == "__main__":
          the_death_of_a_host_names_the_small_log_of_a_shell,
          the_death_of_a_host_names_a_file_that_was_only_mapped,
          a_file_that_another_mount_has_rewritten_is_not_marked,
+         no_other_mount_gets_a_damaged_file_before_its_mark,
          a_deletion_that_spans_crashes_is_undone_as_a_whole, the_recovery_needs_no_certificate_file,
          an_idle_database_does_not_halt_its_user, a_second_crash_leaves_a_synced_file_writable,
          root_can_resume_the_mount_of_a_user, lost_changes_of_names_are_named,
