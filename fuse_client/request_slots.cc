@@ -128,10 +128,12 @@ void RequestSlots::OnAnswered(uint64_t request) {
 RequestSlots::Contents RequestSlots::Parse(const v1::CrashState& state) {
   Contents contents;
   std::map<uint64_t, InheritedRequest> requests;
+  const BootTime now = SystemClock().Now();
   for (const std::string& bytes : state.request_slots()) {
     Slot slot{};
     bytes.copy(reinterpret_cast<char*>(&slot), sizeof(slot));
-    contents.last_reply = std::max(contents.last_reply, RestoreTime(slot.answered));
+    // A slot has no checksum, and the recovery waits for a moment after this time.
+    contents.last_reply = std::clamp(RestoreTime(slot.answered), contents.last_reply, now);
     if (slot.header.unique == 0 || !IsAnswered(slot.header)) continue;
     const size_t size =
         std::clamp<size_t>(slot.header.len, sizeof(slot.header), Slot::kRequestBytes);

@@ -87,7 +87,7 @@ Status MarkLostFiles(const v1::SessionRecord& session, const v1::CloseSessionCom
         SmallestCutSince(*inode, lost.generation()) == 0U) {
       continue;
     }
-    inode->mutable_attributes()->set_is_incomplete(true);
+    MarkIncomplete(*inode);
     txn.StoreInode(*inode);
   }
   return OkStatus();
