@@ -161,8 +161,11 @@ def a_forced_unmount_reports_its_loss_to_syslog_events_and_health():
         assert lost_paths(c) == {"/secret?"}
         assert "/secret?" in c.cairn("events").stdout
         assert "WRITES_LOST" in c.health_codes()
-        public = get(origins(c)["meta1"] + "/api/v1/events")[1] + json.dumps(c.health())
-        assert public.count("WRITES_LOST") == 2 and "secret" not in public, public
+        assert "(/secret?)" in json.dumps(c.health())  # The administrator's certificate shows it.
+        events, overview = (get(f"{origins(c)['meta1']}/api/v1/{page}")[1]
+                            for page in ("events", "overview"))
+        public = events + json.dumps(json.loads(overview)["health"])
+        assert public.count("WRITES_LOST") == 2 and "secret" not in public + overview, public
 
 
 def what_a_lost_session_drops_is_reported_later_and_fails_sync_and_umount():

@@ -529,7 +529,11 @@ def a_mount_of_a_read_only_export_keeps_its_session():
             f"ca={c.root}/ca.crt,cert={c.root}/client.crt,key={c.root}/client.key")
         with program(point) as holder:
             holder.do("(file := at('file'))", "fcntl.flock(file, fcntl.LOCK_SH)")
-            os.kill(next(mount_processes(point)), signal.SIGKILL)
+            worker = next(mount_processes(point))
+            # A call stays in flight until its thread has run again after the reply.
+            wait_until(lambda: "R" not in run("ps", "-Lo", "state=", "-p", worker).stdout, 30,
+                       "the mount to be idle")
+            os.kill(worker, signal.SIGKILL)
             assert holder.ask("os.pread(file, 4, 0)") == "b'kept'"
             assert is_locked(c.mount / "web/file")
 

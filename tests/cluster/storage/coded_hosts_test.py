@@ -95,7 +95,10 @@ class Hosts(HandMadeCluster):
         self.restart_hosts(slots)
         self.wait_for_disks()
         self.cairn("repair", "grace", "1s")
-        wait_until(lambda: is_whole(self), 180, "all groups to be complete", backs_off=False)
+        # Groups look complete until the leader has taken the lost disks out of them.
+        wait_until(lambda: not any(int(disk["groups"]) for disk in answer(self, "disk", "ls")
+                                   if disk["server"] in old_disks) and is_whole(self),
+                   180, "all groups to be complete", backs_off=False)
         self.cairn("repair", "grace", "1h")
         for disk in old_disks:
             self.cairn("disk", "remove", disk)
