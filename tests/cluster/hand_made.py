@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import Cluster, binaries, is_keeper, kill_outright, run, wait_until
+from harness import Cluster, binaries, freeze, is_keeper, kill_outright, run, wait_until
 
 FRAMES, GRPC = 7400, 7401
 
@@ -140,7 +140,8 @@ class HandMadeCluster(Cluster):
         self.processes[f"{kind}{number}"].wait(30)
 
     def pause(self, kind, number):
-        self.signal(kind, number, signal.SIGSTOP)
+        if (process := self.processes[f"{kind}{number}"]).poll() is None:
+            freeze(process.pid)
 
     def resume(self, kind, number):
         self.signal(kind, number, signal.SIGCONT)

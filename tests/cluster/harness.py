@@ -88,10 +88,24 @@ def crashes_in(log):
     return re.findall(r"process has crashed.* signal=(?!9 ).*", log.read_text(errors="replace"))
 
 
+def has_running_threads(pid):
+    """One thread takes SIGSTOP and stops the others, which go on until it gets a core."""
+    states = set()
+    for thread in pathlib.Path(f"/proc/{pid}/task").glob("*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            states.add((thread / "stat").read_text().rsplit(")", 1)[1].split()[0])
+    return bool(states - set("TtZXD"))
+
+
+def freeze(pid):
+    os.kill(pid, signal.SIGSTOP)
+    wait_until(lambda: not has_running_threads(pid), 60, f"process {pid} to stop")
+
+
 @contextlib.contextmanager
 def stopped(pid):
-    os.kill(pid, signal.SIGSTOP)
     try:
+        freeze(pid)
         yield
     finally:
         os.kill(pid, signal.SIGCONT)

@@ -15,7 +15,7 @@ import sys
 from accounting.books_test import CAIRN, SMALL, USER
 from accounting.quota_test import refused
 from hand_made import mount_processes
-from harness import SOURCE, cluster, main, run, scaled, wait_until
+from harness import SOURCE, cluster, freeze, main, run, scaled, wait_until
 
 LARGE = 3 << 20
 
@@ -201,7 +201,7 @@ def rewrite(tree, mark):
 @contextlib.contextmanager
 def paused(place):
     process = next(mount_processes(place))
-    os.kill(process, signal.SIGSTOP)
+    freeze(process)
     try:
         yield
     finally:

@@ -1,10 +1,8 @@
 """A running mount can be inspected, and each user sees only their own calls."""
 
 import json
-import os
-import signal
 
-from harness import kill_outright, main, wait_until
+from harness import freeze, kill_outright, main, wait_until
 from users.shared_host import ADA, BEN, refusal_of, script_as, shared_host, started_as
 
 
@@ -50,7 +48,7 @@ def a_mount_is_diagnosed_without_servers_and_when_it_is_stuck():
             wait_until(lambda: "metaserver" in stats(c, ADA, ""), 20, "the waiting call")
             assert first_finding(c) == "NO_LEADER"
         c.start("meta", 1)
-        os.kill(c.pid("client1"), signal.SIGSTOP)
+        freeze(c.pid("client1"))
         try:
             assert first_finding(c) == "MOUNT_HUNG"
         finally:

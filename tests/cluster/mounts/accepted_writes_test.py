@@ -12,7 +12,7 @@ import sys
 import time
 
 from hand_made import mount_processes
-from harness import binaries, cluster, is_running, kill_outright, main, run, wait_until
+from harness import binaries, cluster, freeze, is_running, kill_outright, main, run, wait_until
 from http_pages import get, origins
 from mounts.mount_kinds_test import point_of
 from recovery.power_cut_test import booted_machine
@@ -179,9 +179,9 @@ def what_a_lost_session_drops_is_reported_later_and_fails_sync_and_umount():
         (point / "d" / "kept").write_bytes(DATA)
         for number in range(5):  # The mount gets the directory's delegation meanwhile.
             (point / "d" / str(number)).touch()
-        os.kill(c.pid("meta1"), signal.SIGSTOP)
+        freeze(c.pid("meta1"))
         (point / "d" / "queued").mkdir()
-        os.kill(pid, signal.SIGSTOP)
+        freeze(pid)
         c.kill("meta", 1)
         c.start("meta", 1)
         c.leader(seconds=60)

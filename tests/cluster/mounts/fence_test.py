@@ -1,13 +1,11 @@
 """A mount that is silent for longer than its session lives is shut out: what it sends later reaches
 no chunkserver, and what it held passes on (rules L1, C11)."""
 
-import contextlib
 import os
-import signal
 import subprocess
 import sys
 
-from harness import binaries, cluster, main, run, sha256, wait_until
+from harness import binaries, cluster, main, run, sha256, stopped, wait_until
 
 CHUNK = 16 << 20
 SESSION_LIFE = 30
@@ -35,15 +33,6 @@ for file in (gone, shared):
         except OSError as error:
             print(errno.errorcode[error.errno], flush=True)
 """
-
-
-@contextlib.contextmanager
-def stopped(pid):
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
 
 
 def write_durably(path, data):

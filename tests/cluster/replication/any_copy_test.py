@@ -3,7 +3,7 @@
 import os
 import signal
 
-from harness import cluster, main
+from harness import cluster, freeze, main
 
 FILES = 24
 
@@ -24,7 +24,7 @@ def one_copy_answers_before_the_cluster_has_noticed_that_the_others_froze():
         assert sorted(os.listdir(c.mounts[1])) == sorted(contents)
         pids = [c.pid(f"chunk{number}") for number in (1, 2)]
         for pid in pids:
-            os.kill(pid, signal.SIGSTOP)
+            freeze(pid)
         try:
             for name, data in contents.items():
                 assert (c.mounts[1] / name).read_bytes() == data, name

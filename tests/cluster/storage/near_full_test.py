@@ -11,7 +11,7 @@ import signal
 import tempfile
 import unittest.mock
 
-from harness import binaries, cluster, main, run, wait_until
+from harness import binaries, cluster, freeze, main, run, wait_until
 
 PIECE = bytes(1 << 20)
 
@@ -97,7 +97,7 @@ def filled_up(directory, metaserver):
     """Somebody else takes all the room that is left there."""
     filler = pathlib.Path(directory) / "filler"
     # A running metaserver may give up its ballast meanwhile, and the filler would take that too.
-    os.kill(metaserver, signal.SIGSTOP)
+    freeze(metaserver)
     try:
         with open(filler, "wb", buffering=0) as file:
             assert_no_room(file.writelines, itertools.repeat(PIECE))
