@@ -19,9 +19,12 @@ from harness import Cluster, cluster, run  # noqa: E402
 def cpu_seconds(c: Cluster):
     ticks = 0
     for path in (c.directory / "run").glob("*.pid"):
-        pid = c.pid(path.stem)
-        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1]
-        ticks += sum(int(word) for word in fields.split()[11:13])
+        first = path.read_text().split()[0]
+        # A mount's worker is a child. Running a command to find it would pause the benchmark.
+        children = pathlib.Path(f"/proc/{first}/task/{first}/children").read_text().split()
+        for pid in [first, *children]:
+            fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1]
+            ticks += sum(int(word) for word in fields.split()[11:13])
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
