@@ -55,15 +55,18 @@ Status IncompleteFiles::StoreMark(const LossLog::PendingMark& pending, Deadline 
   MetadataClient metadata = mount_.metadata.WithTimeout(deadline.Left());
   v1::SetAttributesRequest request;
   request.set_inode(pending.file.value);
-  *request.mutable_mark_incomplete() = pending.mark;
-  request.mutable_mark_incomplete()->clear_token();
+  v1::LossMark& mark = *request.mutable_mark_incomplete() = pending.mark;
+  mark.clear_token();
+  auto [directory, name] = mount_.session.names().OnlyPlaceOf(pending.file);
+  mark.set_directory(directory.value);
+  mark.set_name(std::move(name));
   Status as_root = Change(metadata, {0, 0, {}}, request);
   // An export reaches a file in the trash only with the token.
   if (as_root.code() != ErrorCode::kPermission && as_root.code() != ErrorCode::kAccessDenied &&
       as_root.code() != ErrorCode::kStaleHandle)
     return as_root;
   v1::SetAttributesRequest with_token = request;
-  *with_token.mutable_mark_incomplete() = pending.mark;
+  with_token.mutable_mark_incomplete()->set_token(pending.mark.token());
   Status as_writer = Change(metadata, {::geteuid(), ::getegid(), {}}, with_token);
   if (as_writer.ok() || as_writer.code() == ErrorCode::kStaleHandle ||
       MayRetryUnchanged(as_writer.code()))
@@ -77,7 +80,10 @@ Status IncompleteFiles::StoreMark(const LossLog::PendingMark& pending, Deadline 
 Status IncompleteFiles::StoreMarkOfCommit(LossLog::PendingMark pending, Deadline deadline) {
   RETURN_IF_ERROR(mount_.session.Ensure(deadline));
   const auto file = mount_.metadata.FetchOpenFile(pending.file, mount_.session.Current(), deadline);
-  if (!file && file.error().code() == ErrorCode::kStaleHandle) {  // Its creation is lost too.
+  if (!file && file.error().code() == ErrorCode::kStaleHandle) {
+    Status in_trash = StoreMark(pending, deadline);
+    if (in_trash.ok() || MayRetryUnchanged(in_trash.code())) return in_trash;
+    // Its creation is lost too.
     mount_.session.losses().OnToldToProgram(pending.file);
     return OkStatus();
   }

@@ -17,7 +17,7 @@ inline constexpr uint32_t kQuotaRules = 2;
 inline constexpr uint32_t kKnownRules = kQuotaRules;
 
 // A crashed mount lists at most so many in CloseSessionRequest.intact_files, and in lost_files.
-inline constexpr uint32_t kMaxIntactFiles = 16384;
+inline constexpr uint32_t kMaxCrashFiles = 16384;
 // A renewal lists at most so many in RenewSessionRequest.writable_files.
 inline constexpr uint32_t kMaxWritableFiles = 256;
 

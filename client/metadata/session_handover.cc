@@ -95,9 +95,9 @@ void Session::Fence(SessionId session, const std::set<InodeId>& intact_files, bo
   v1::CloseSessionRequest request;
   request.set_session(session.value);
   request.set_has_crashed(true);
-  SaveInodes(intact_files | std::views::take(kMaxIntactFiles), request.mutable_intact_files());
+  SaveInodes(intact_files | std::views::take(kMaxCrashFiles), request.mutable_intact_files());
   for (const LossLog::PendingMark& pending : losses_.ListPendingMarks()) {
-    if (std::cmp_equal(request.lost_files_size(), kMaxIntactFiles)) break;
+    if (std::cmp_equal(request.lost_files_size(), kMaxCrashFiles)) break;
     if (!pending.mark.has_crashed()) continue;
     v1::LostFile& lost = *request.add_lost_files();
     lost.set_inode(pending.file.value);

@@ -129,7 +129,8 @@ Result<v1::Outcome> TakeWrites(const v1::Command& command, const v1::CommitWrite
   const bool counted = TakePresent(request, *limit, attributes.size(), *inode.mutable_file());
   if (request.has_modify_time()) txn.NoteEvent(v1::CHANGE_MODIFIED, inode);
   ASSIGN_OR_RETURN(const bool cut, EndIntentIfLast(request, inode, txn));
-  const bool lost = request.has_lost_writes() && *limit > 0 &&
+  const bool lost = request.has_lost_writes() &&
+                    (*limit > 0 || !WasEmptiedSince(inode, request.generation())) &&
                     txn.state().cluster_version() >= kDeletionsClusterVersion;
   if (lost) MarkIncomplete(inode);
   const bool changed = added || grew || counted || cut || strips || was_read || lost;

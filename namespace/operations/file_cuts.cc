@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "common/cluster_version.h"
 #include "namespace/operations/extenders.h"
 #include "namespace/operations/inline_data.h"
 #include "namespace/operations/sparse_chunks.h"
@@ -11,7 +12,6 @@
 #include "namespace/runs.h"
 #include "namespace/times.h"
 #include "permissions/access.h"
-#include "common/cluster_version.h"
 
 namespace cairn {
 
@@ -118,6 +118,8 @@ Status TruncateFile(const v1::Command& command, const v1::Caller& caller, uint64
   txn.ChangeSize(inode, size_bytes);
   v1::Attributes& attributes = *inode.mutable_attributes();
   if (size_bytes == 0) attributes.clear_is_incomplete();
+  if (size_bytes == 0 && txn.state().cluster_version() >= kSharedHostsClusterVersion)
+    inode.set_emptied_generation(inode.file().generation());
   if (!IsRoot(caller)) attributes.set_mode(WithoutSetId(attributes, caller));
   RETURN_IF_ERROR(DropCapability(inode, txn));
   MarkModified(inode, command.time());
@@ -137,6 +139,10 @@ std::optional<uint64_t> SmallestCutSince(const v1::InodeRecord& inode, uint64_t 
     }
   }
   return smallest;
+}
+
+bool WasEmptiedSince(const v1::InodeRecord& inode, uint64_t generation) {
+  return inode.emptied_generation() > generation && SmallestCutSince(inode, generation) == 0U;
 }
 
 Cuts KnownCuts(const v1::InodeRecord& inode) {

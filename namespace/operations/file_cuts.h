@@ -34,6 +34,10 @@ Status CutAtSize(v1::InodeRecord& inode, MetadataTransaction& txn);
 // nullopt: unknown, for such a cut has been forgotten. UINT64_MAX: there was none.
 std::optional<uint64_t> SmallestCutSince(const v1::InodeRecord& inode, uint64_t generation);
 
+// Returns whether a program has truncated the file to nothing after the writes of `generation`. A
+// cut at 0 does not tell, because the end of a writer's session makes one in small files too.
+bool WasEmptiedSince(const v1::InodeRecord& inode, uint64_t generation);
+
 // What clients and chunkservers are to know: unfinished cuts and remembered finished ones, for
 // bytes written before a cut may reach a chunk that was not there when it was trimmed. Lengths
 // strictly grow with the generations.

@@ -117,10 +117,7 @@ void SetTimes(const v1::SetAttributesRequest& request, const v1::Time& now,
 }
 
 bool IsRewrittenSince(const v1::LossMark& loss, const v1::InodeRecord& inode) {
-  // The end of the writer's session also cuts a file to its committed size.
-  const bool may_be_abandoned =
-      (loss.has_modify_time() || loss.has_crashed()) && inode.attributes().size() == 0;
-  if (!may_be_abandoned && SmallestCutSince(inode, loss.generation()) == 0U) return true;
+  if (WasEmptiedSince(inode, loss.generation())) return true;
   const v1::Time& time = inode.attributes().modify_time();
   return loss.has_modify_time() &&
          (IsLater(time, loss.modify_time()) || IsLater(loss.modify_time(), time));
@@ -142,18 +139,43 @@ Status SetIncomplete(const v1::Command& command, v1::InodeRecord& inode, Metadat
   return OkStatus();
 }
 
+// Returns false if the row has no file that the caller may mark.
+bool MarkKept(const v1::SetAttributesRequest& request, v1::TrashedInode& kept) {
+  if (!IsRegularFile(kept.inode())) return false;
+  v1::InodeRecord& file = *kept.mutable_inode();
+  if (!IsOwner(file.attributes(), request.caller()) && !request.by_open_handle()) return false;
+  if (IsRewrittenSince(request.mark_incomplete(), file)) return true;
+  file.set_has_lost_writes(true);
+  file.mutable_attributes()->set_is_incomplete(true);
+  return true;
+}
+
+// A file without chunks is kept in the queue, and only the entry of its name leads there.
+Result<bool> MarkInTrashQueue(const v1::SetAttributesRequest& request, MetadataTransaction& txn) {
+  const v1::LossMark& mark = request.mark_incomplete();
+  if (mark.directory() == 0) return false;
+  const std::string name_key = schema::TrashedNameKey(InodeId(mark.directory()), mark.name());
+  ASSIGN_OR_RETURN(const auto name, LoadRow<v1::TrashedName>(txn, name_key));
+  if (!name) return false;
+  for (const v1::TrashEntry& entry : name->entries()) {
+    if (entry.inode() != request.inode()) continue;
+    const std::string key = schema::TrashQueueKey(entry.is_large(), entry.due_ms(), entry.id());
+    ASSIGN_OR_RETURN(auto queued, LoadRow<v1::QueuedTrash>(txn, key));
+    if (!queued || !queued->has_kept() || !MarkKept(request, *queued->mutable_kept())) continue;
+    txn.Put(key, *queued);
+    return true;
+  }
+  return false;
+}
+
 // Returns false if the trash does not have the file's contents.
 Result<bool> MarkInTrash(const v1::SetAttributesRequest& request, MetadataTransaction& txn) {
   if (!request.has_mark_incomplete() || txn.state().cluster_version() < kSharedHostsClusterVersion)
     return false;
   const std::string key = schema::TrashedInodeKey(InodeId(request.inode()));
   ASSIGN_OR_RETURN(auto kept, LoadRow<v1::TrashedInode>(txn, key));
-  if (!kept || !IsRegularFile(kept->inode())) return false;
-  v1::InodeRecord& file = *kept->mutable_inode();
-  if (!IsOwner(file.attributes(), request.caller()) && !request.by_open_handle()) return false;
-  if (IsRewrittenSince(request.mark_incomplete(), file)) return true;
-  file.set_has_lost_writes(true);
-  file.mutable_attributes()->set_is_incomplete(true);
+  if (!kept) return MarkInTrashQueue(request, txn);
+  if (!MarkKept(request, *kept)) return false;
   txn.Put(key, *kept);
   return true;
 }

@@ -161,7 +161,7 @@ void HandleCloseSession(
   if (call.request().has_crashed()) {
     const int files =
         std::max(call.request().intact_files_size(), call.request().lost_files_size());
-    if (std::cmp_greater(files, kMaxIntactFiles))
+    if (std::cmp_greater(files, kMaxCrashFiles))
       return call.Fail(Status(ErrorCode::kTooLarge, "the request lists too many files"));
     const auto done = [call](const Status& status) {
       if (!status.ok()) return call.Fail(status);

@@ -84,7 +84,7 @@ Status MarkLostFiles(const v1::SessionRecord& session, const v1::CloseSessionCom
     if (is_confined && !known.contains(id)) continue;
     ASSIGN_OR_RETURN(auto inode, LoadRow<v1::InodeRecord>(txn, schema::InodeKey(id)));
     if (!inode || !IsRegularFile(*inode) || inode->attributes().is_incomplete() ||
-        SmallestCutSince(*inode, lost.generation()) == 0U) {
+        WasEmptiedSince(*inode, lost.generation())) {
       continue;
     }
     MarkIncomplete(*inode);

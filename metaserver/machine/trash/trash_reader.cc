@@ -46,14 +46,15 @@ bool IsRestoredFromOther(const ReadView& view, InodeId live, InodeId removed) {
          std::ranges::count(directory->former_inodes(), removed.value) == 0;
 }
 
-// Only the times tell whether a journal fits a database. Other small files are not worth the row.
-void DescribeSmallDatabase(const ReadView& view, const v1::TrashEntry& entry, v1::TrashItem& item) {
-  if (entry.size() == 0 || (!HasWholePages(entry.size()) && DatabaseOfJournal(item.path()).empty()))
-    return;
+void DescribeSmallFile(const ReadView& view, const v1::TrashEntry& entry, v1::TrashItem& item) {
   const auto queued = LoadRow<v1::QueuedTrash>(view, TrashQueueKey(entry)).value_or(std::nullopt);
   if (!queued || !queued->has_kept()) return;
-  item.set_has_lost_writes(queued->kept().inode().has_lost_writes());
-  *item.mutable_modify_time() = queued->kept().inode().attributes().modify_time();
+  const v1::InodeRecord& file = queued->kept().inode();
+  item.set_has_lost_writes(file.has_lost_writes());
+  item.set_is_incomplete(file.attributes().is_incomplete());
+  // Only the times tell whether a journal fits a database.
+  if (entry.size() > 0 && (HasWholePages(entry.size()) || !DatabaseOfJournal(item.path()).empty()))
+    *item.mutable_modify_time() = file.attributes().modify_time();
 }
 
 }  // namespace
@@ -350,7 +351,7 @@ v1::TrashItem TrashReader::Describe(InodeId directory, const Place& place, std::
   item.set_is_in_removed_directory(!place.is_live);
   item.set_names_inside(entry.names_inside());
   if (!entry.is_large() && !S_ISDIR(entry.mode())) {
-    if (item.may_restore()) DescribeSmallDatabase(view_, entry, item);
+    if (item.may_restore()) DescribeSmallFile(view_, entry, item);
     return item;
   }
 

@@ -19,13 +19,12 @@ class SetAttributesTest : public NamespaceTest {
     }
     return command;
   }
-  bool MarkIncomplete(uint64_t generation, uint32_t uid = 0, bool has_crashed = false) {
+  bool MarkIncomplete(uint64_t generation, uint32_t uid = 0) {
     v1::Command command;
     v1::SetAttributesRequest& request = *command.mutable_set_attributes();
     request.set_inode(fs_.Resolve("/x").value);
     *request.mutable_caller() = User(uid, uid);
     request.mutable_mark_incomplete()->set_generation(generation);
-    request.mutable_mark_incomplete()->set_has_crashed(has_crashed);
     fs_.Run(command);
     return fs_.Stat("/x").is_incomplete();
   }
@@ -44,15 +43,14 @@ TEST_P(SetAttributesTest, AFileIsIncompleteUntilItIsEmptiedAndALateMarkIsIgnored
   EXPECT_FALSE(MarkIncomplete(generation));
 }
 
-TEST_P(SetAttributesTest, AfterACrashOnlyNewContentsCountAsARewrite) {
+TEST_P(SetAttributesTest, AFileThatWasRewrittenSinceTheLossIsNotMarked) {
   fs_.MakeFile("/x");
   const uint64_t generation = fs_.Inode("/x").file().generation();
   fs_.Commit("/x", 9000, {{0, 1}}, generation);
   fs_.Truncate("/x", 0);
   fs_.Commit("/x", 9000, {{0, 1}}, fs_.Inode("/x").file().generation());
-  EXPECT_FALSE(MarkIncomplete(generation, /*uid=*/0, /*has_crashed=*/true));
-  fs_.Truncate("/x", 0);
-  EXPECT_TRUE(MarkIncomplete(generation, /*uid=*/0, /*has_crashed=*/true));
+  EXPECT_FALSE(MarkIncomplete(generation));
+  EXPECT_TRUE(MarkIncomplete(fs_.Inode("/x").file().generation()));
 }
 
 TEST_P(SetAttributesTest, NoFileIsMarkedBeforeClusterVersion4) {
