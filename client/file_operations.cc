@@ -284,9 +284,10 @@ FileOperations::Opened FileOperations::MakeHandle(const FileStatePtr& file,
   const bool keep_cache = (flags & kOpenForMount) == 0 &&
                           file->pages()->OnOpen(response.attributes().version()) && knows_version;
   if (!keep_cache) file->reader().Invalidate();
+  const bool is_new = response.created();
   Entry entry = names_.ToEntry(std::move(response));
   entry.keep_cache = keep_cache;
-  return {entry, std::move(handle)};
+  return {.entry = entry, .file = std::move(handle), .is_new = is_new};
 }
 
 // ---- Reading ----

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 
 #include "common/await.h"
 #include "common/logging.h"
@@ -69,6 +70,26 @@ std::pair<OpenFilePtr, bool> FileReopener::Inspect(const OpenFilePtr& file) cons
   const auto found = descriptors_.find({file->inode, file.get()});
   if (found == descriptors_.end()) return {file, false};
   return {found->second.newest, found->second.refused};
+}
+
+std::vector<uint64_t> FileReopener::ListReadWriteOfLostSessions(InodeId inode,
+                                                                bool only_refused) const {
+  std::vector<uint64_t> numbers;
+  absl::MutexLock lock(&mu_);
+  for (auto at = descriptors_.lower_bound({inode, nullptr}); at != descriptors_.end(); ++at) {
+    const auto& [key, descriptor] = *at;
+    if (key.first != inode) break;
+    if ((descriptor.newest->flags & O_ACCMODE) != O_RDWR) continue;
+    if (only_refused ? descriptor.refused : descriptor.newest->session != mount_.session.Current())
+      numbers.push_back(key.second->number);
+  }
+  return numbers;
+}
+
+std::vector<uint64_t> FileReopener::ListRefusedReadWrite(InodeId inode) {
+  if (ListReadWriteOfLostSessions(inode, /*only_refused=*/false).empty()) return {};
+  std::ignore = ReopenFile(inode, mount_.options.timeout);
+  return ListReadWriteOfLostSessions(inode, /*only_refused=*/true);
 }
 
 OpenFilePtr FileReopener::Remove(const OpenFilePtr& file) {

@@ -33,6 +33,9 @@ class FileReopener {
   void AddRecovered(const Identity& opener, const OpenFilePtr& file, bool is_refused);
   // Returns the newest handle, and whether that stays with a lost session.
   std::pair<OpenFilePtr, bool> Inspect(const OpenFilePtr& file) const;
+  // Returns the numbers of the file's O_RDWR descriptors that stay with a lost session. It may ask
+  // a metaserver whether they can come back.
+  std::vector<uint64_t> ListRefusedReadWrite(InodeId inode);
   // Forgets the file, and returns the handle that the caller must release.
   OpenFilePtr Remove(const OpenFilePtr& file);
   // Returns the newest handle of the file. It neither waits nor asks a server.
@@ -94,6 +97,7 @@ class FileReopener {
     Status refusal = OkStatus();
   };
 
+  std::vector<uint64_t> ListReadWriteOfLostSessions(InodeId inode, bool only_refused) const;
   bool IsReopening(InodeId inode) const;
   SessionId ConfirmedSession();
   bool MayRepeat(FileHandle& handle, uint64_t writes_before) const;

@@ -330,6 +330,8 @@ class MountedFileSystem {
                                                InodeId /*child*/) {
     return std::nullopt;
   }
+  // Returns what GetAttributes would for a file that was just created, if a lease covers it.
+  virtual std::optional<Entry> FindLeasedNewFile(InodeId /*inode*/) { return std::nullopt; }
   virtual Result<Entry> GetAttributes(InodeId inode) = 0;
   virtual Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,
                                         const AttributeChanges& change) = 0;
@@ -370,6 +372,7 @@ class MountedFileSystem {
     Entry entry;
     OpenFilePtr file;
     bool was_open = false;  // Create sets this if the file existed and was open on this mount.
+    bool is_new = false;
   };
   // O_ACCMODE, O_TRUNC and O_EXCL in `flags` have the same meaning as in open(2).
   virtual Result<Opened> Create(const Identity& who, InodeId parent, std::string_view name,
@@ -514,6 +517,9 @@ class MountedFileSystem {
   virtual uint64_t LastLoss() { return 0; }
   // Returns whether the file is closed and on disk, and has lost nothing.
   virtual bool IsSettled(InodeId /*inode*/) { return true; }
+  // Returns the handles of RecordOpen() that have the file open with O_RDWR, and that stay with a
+  // lost session.
+  virtual std::vector<uint64_t> ListDeadMappableHandles(InodeId /*inode*/) { return {}; }
   // Returns kQuotaExceeded if the range has holes that a mapping could not fill within the quotas.
   // `may_be_fault` is called only if that is in question, and nothing is checked if it says no.
   virtual Status AdmitMappedPages(const FileRange& /*range*/,

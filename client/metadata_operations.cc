@@ -358,6 +358,10 @@ Result<Entry> MetadataOperations::GetAttributes(InodeId inode) {
 std::optional<Entry> MetadataOperations::FindCacheable(InodeId inode) const {
   const FileStatePtr file = mount_.files.Find(inode);
   if (file != nullptr && file->writer().HasHandles()) return std::nullopt;
+  return FindLeased(inode);
+}
+
+std::optional<Entry> MetadataOperations::FindLeased(InodeId inode) const {
   std::optional<v1::EntryResponse> cached = mount_.cache.Find(inode);
   if (!cached) return std::nullopt;
   const Entry entry = ToCacheableEntry(*std::move(cached));

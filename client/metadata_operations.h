@@ -28,6 +28,8 @@ class MetadataOperations {
   Result<Entry> GetAttributes(InodeId inode);
   // Returns cached attributes that the kernel may cache too, unless the file has handles.
   std::optional<Entry> FindCacheable(InodeId inode) const;
+  // Does the same, also for an open file.
+  std::optional<Entry> FindLeased(InodeId inode) const;
   Result<Entry> SetAttributesOf(const Identity& who, InodeId inode, const AttributeChanges& change);
   Status CheckAccess(const Identity& who, InodeId inode, uint32_t mask);
   Result<Entry> MakeNode(const Identity& who, InodeId parent, std::string_view name, uint32_t mode,

@@ -85,6 +85,9 @@ class Mount final : public MountedFileSystem {
     if (entry) NoteName(parent, name, entry->attributes);
     return entry;
   }
+  std::optional<Entry> FindLeasedNewFile(InodeId inode) override {
+    return metadata_operations_.FindLeased(inode);
+  }
   Result<Entry> GetAttributes(InodeId inode) override;
   Result<Entry> SetAttributesOf(const Identity& who, InodeId inode,
                                 const AttributeChanges& change) override {
@@ -316,6 +319,9 @@ class Mount final : public MountedFileSystem {
   }
   uint64_t LastLoss() override { return session_.losses().newest(); }
   bool IsSettled(InodeId inode) override { return write_back_.IsSettled(inode); }
+  std::vector<uint64_t> ListDeadMappableHandles(InodeId inode) override {
+    return reopener_.ListRefusedReadWrite(inode);
+  }
   Status AdmitMappedPages(const FileRange& range,
                           const std::function<bool()>& may_be_fault) override {
     if (!session_.allowances().any() || range.file->session == kUnleased) return OkStatus();

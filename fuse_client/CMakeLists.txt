@@ -10,6 +10,7 @@ cairn_library(cairn_fuse_client
           isolated_notifier.cc name_expirer.cc name_timeouts.cc
           listing_grants.cc crashed_mount.cc interrupted_requests.cc keeper.cc request_slots.cc seek_size.cc
           kernel_gate.cc mount_upgrade.cc saved_mount.cc successor.cc write_scopes_handover.cc
+          created_inodes.cc inode_generations.cc
   DEPS cairn_client cairn_monitoring cairn_rpc cairn_common cairn_proto PkgConfig::FUSE3)
 target_compile_definitions(cairn_fuse_client PRIVATE CAIRN_VERSION="${PROJECT_VERSION}")
 cairn_executable(cairn-fuse SOURCES main.cc DEPS cairn_allocator cairn_fuse_client CLI11::CLI11)

@@ -70,6 +70,9 @@ void RestoreCrashedMount(const CrashedMount& crashed, const std::vector<OpenFile
   *scopes.mutable_scopes() = state.scopes();
   scopes.set_writes(static_cast<uint64_t>(SaveTime(SystemClock().Now())));  // Beyond all recorded.
   mount.scopes.Restore(scopes);
+  mount.generations.Restore(state.generations(), [&mount](uint64_t handle) {
+    return mount.open_files.Find(handle) != nullptr;
+  });
   mount.deletions.Restore(state.deletions());
   std::deque<InheritedRequest> requests(crashed.repeated.begin(), crashed.repeated.end());
   requests.push_front({state.connection().init_request()});

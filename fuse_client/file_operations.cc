@@ -43,11 +43,9 @@ std::shared_ptr<void> CloseHandle(MountContext& mount, const fuse_file_info* fil
   return mount.open_files.Release(file->fh);
 }
 
-// Another mount has made the name since the kernel looked, for a file that programs here have open.
-// The kernel would believe the size in this answer although the file may have grown since, and cut
-// its pages there with all that was stored in them. After ESTALE it looks the name up and opens it.
-void HaveItLookedUp(fuse_req_t request, MountedFileSystem& files, OpenFilePtr file) {
-  files.Release(std::move(file));
+// After ESTALE the kernel looks the name up and opens it. `file` may be null.
+void HaveItLookedUp(fuse_req_t request, OpenFilePtr file) {
+  if (file != nullptr) FileSystemOf(request).Release(std::move(file));
   fuse_reply_err(request, ESTALE);
 }
 
@@ -63,6 +61,16 @@ Result<MountedFileSystem::Opened> CreateNamed(fuse_req_t request, InodeId parent
   return files.Create(CallerOf(request), parent, name, bits, flags);
 }
 
+// Otherwise the kernel asks for them at once, to check the permissions.
+void CacheAttributesOfNewFile(MountContext& mount, InodeId inode, fuse_entry_param& parameters) {
+  CreatedInodes& created = mount.link->created();
+  if (!created.Announce(inode, KernelLink::CallingThread())) return;
+  const std::optional<Entry> entry = mount.files.FindLeasedNewFile(inode);
+  if (!entry || !created.Confirm(inode)) return;
+  parameters = EntryParameters(entry->attributes);
+  parameters.attr_timeout = Seconds(entry->valid);
+}
+
 void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode,
             fuse_file_info* file) {
   MountedFileSystem& files = FileSystemOf(request);
@@ -73,19 +81,31 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
           : CreateNamed(request, InodeOf(parent), name, bits, file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
   DeletionsOf(request).OnCreated(KernelLink::CallingThread(), InodeOf(parent), name);
-  if (opened->was_open) return HaveItLookedUp(request, files, std::move(opened->file));
-  BeforeOpenReply(request, InodeId(opened->entry.attributes.st_ino));
+  // Another mount has made the name since the kernel looked, for a file that programs here have
+  // open. The kernel would believe the size in this answer although the file may have grown since,
+  // and cut its pages there with all that was stored in them.
+  if (opened->was_open) return HaveItLookedUp(request, std::move(opened->file));
+  const InodeId inode(opened->entry.attributes.st_ino);
+  BeforeOpenReply(request, inode);
   fuse_entry_param parameters = EntryParameters(opened->entry.attributes);
+  if (!opened->is_new) parameters.generation = ChooseGeneration(request, inode);
   MountContext& mount = ContextOf(request);
   PutHandle(request, *opened, file);
-  if (fuse_reply_create(request, &parameters, file) != 0) CloseHandle(mount, file);
+  if (opened->is_new) CacheAttributesOfNewFile(mount, inode, parameters);
+  const bool is_accepted = fuse_reply_create(request, &parameters, file) == 0;
+  mount.link->created().OnReplied(inode, is_accepted && parameters.attr_timeout > 0);
+  if (!is_accepted) CloseHandle(mount, file);
 }
 
 void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
+  // A lookup gives the kernel a new inode. The open itself may be the first to notice the loss.
+  const auto has_dead_mappers = [&] { return !FindDeadMappers(request, InodeOf(inode)).empty(); };
+  if (has_dead_mappers()) return HaveItLookedUp(request, nullptr);
   MountedFileSystem& files = FileSystemOf(request);
   Result<MountedFileSystem::Opened> opened =
       files.Open(CallerOf(request), InodeOf(inode), file->flags);
   if (!opened.has_value()) return ReplyStatus(request, opened.error());
+  if (has_dead_mappers()) return HaveItLookedUp(request, std::move(opened->file));
   if ((file->flags & O_ACCMODE) == O_RDONLY)
     ScopesOf(request).OnOpenedInput(CallingActor(), *opened);
   BeforeOpenReply(request, InodeOf(inode));

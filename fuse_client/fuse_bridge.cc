@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "common/logging.h"
 #include "common/shown_inode.h"
 #include "fuse_client/kernel_link.h"
 
@@ -16,6 +17,8 @@ namespace {
 bool ReplyWithNode(fuse_req_t request, NodeId node, const Entry& entry, Duration name_timeout) {
   fuse_entry_param parameters = EntryParameters(entry.attributes);
   parameters.ino = node;
+  if (S_ISREG(entry.attributes.st_mode))
+    parameters.generation = ChooseGeneration(request, InodeId(node));
   parameters.entry_timeout = Seconds(name_timeout);
   KernelLink& link = KernelLinkOf(request);
   const bool may_cache = entry.name_valid > Duration::zero() || link.KernelKnows(InodeId(node));
@@ -80,6 +83,27 @@ Status CheckCallerAccess(fuse_req_t request, fuse_ino_t inode, uint32_t mask) {
   const Identity who = CallerOf(request);
   return OrFromPin(request, inode, FileSystemOf(request).CheckAccess(who, InodeOf(inode), mask),
                    [&](const PinnedInode& pin) { return pin.CheckAccess(who, mask); });
+}
+
+std::vector<uint64_t> FindDeadMappers(fuse_req_t request, InodeId inode) {
+  MountContext& mount = ContextOf(request);
+  std::vector<uint64_t> dead = mount.files.ListDeadMappableHandles(inode);
+  if (!mount.generations.NeedsCheck(inode, dead)) return {};
+  const bool are_callers_hidden = KernelLink::CallingThread() == 0;
+  if (are_callers_hidden || mount.link->processes().IsMappedWritable(inode)) return dead;
+  mount.generations.OnChecked(inode, dead, /*is_mapped=*/false);
+  return {};
+}
+
+uint64_t ChooseGeneration(fuse_req_t request, InodeId inode) {
+  MountContext& mount = ContextOf(request);
+  if (const std::vector<uint64_t> dead = FindDeadMappers(request, inode); !dead.empty()) {
+    mount.link->ForgetPages(inode);  // The kernel would drop the changed ones without a report.
+    if (mount.generations.OnChecked(inode, dead, /*is_mapped=*/true)) {
+      LOG_WARN("all descriptors of a file fail, because a dead one maps it inode={}", inode);
+    }
+  }
+  return mount.generations.Of(inode);
 }
 
 void BeforeOpenReply(fuse_req_t request, InodeId inode) {

@@ -13,6 +13,7 @@
 #include "fuse_client/descriptor_calls.h"
 #include "fuse_client/directory_nodes.h"
 #include "fuse_client/handle_table.h"
+#include "fuse_client/inode_generations.h"
 #include "fuse_client/write_scopes.h"
 #include "monitoring/diagnostics.h"
 
@@ -43,6 +44,7 @@ struct MountContext {
   ChangeKeys directory_keys{};
   SystemClock clock{};
   DeletionTracker deletions{clock, ReadProcessInfo, records};
+  InodeGenerations generations{records};
   WriteScopes scopes{files, clock, ReadProcessIdsAndCgroup, records};
 };
 
@@ -67,6 +69,10 @@ void AllowRepeat(fuse_req_t request);
 // The request changes nothing, so it is served again after a crash. An upgrade waits for it.
 void AllowRepeatAfterCrash(fuse_req_t request);
 
+// Returns the file's dead handles if a mapping that may be theirs shares the kernel's inode.
+std::vector<uint64_t> FindDeadMappers(fuse_req_t request, InodeId inode);
+// Returns the generation for a reply that names the file. It is a new one if that is the case.
+uint64_t ChooseGeneration(fuse_req_t request, InodeId inode);
 // Must precede the reply that hands out a descriptor of the inode.
 void BeforeOpenReply(fuse_req_t request, InodeId inode);
 

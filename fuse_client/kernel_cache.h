@@ -14,7 +14,7 @@ class KernelCacheOf final : public KernelCache {
 
   // An inode that the kernel does not know has neither attributes nor pages.
   void ForgetAttributes(InodeId inode) override {
-    link_.AwaitListedInode(inode);
+    link_.AwaitNewInode(inode);
     link_.ForgetAttributes(inode);
   }
   uint32_t Requester() override { return KernelLink::CallingThread(); }

@@ -131,9 +131,11 @@ void KernelLink::ForgetAttributes(InodeId inode) const {
   for (const NodeId alias : nodes_.AliasesOf(inode)) ForgetNodeAttributes(alias);
 }
 
-void KernelLink::AwaitListedInode(InodeId inode) {
+void KernelLink::AwaitNewInode(InodeId inode) {
   constexpr Duration kPollInterval = std::chrono::microseconds(100);
   const Deadline deadline = Deadline::After(KernelNames::kMaxTakeTime);
+  while (created_.IsUntaken(inode) && !deadline.Passed())
+    std::this_thread::sleep_for(kPollInterval);
   while (const std::optional<InodeId> directory = names_.FindUntakenListing(inode)) {
     if (ForgetNodeAttributes(inode.value) || deadline.Passed()) return;
     std::this_thread::sleep_for(kPollInterval);
@@ -179,6 +181,17 @@ void KernelLink::RaiseSize(InodeId inode, uint64_t size) {
       .len = sizeof(header) + sizeof(store) + 1, .error = FUSE_NOTIFY_STORE, .unique = 0};
   const std::array<iovec, 3> pieces{
       {{&header, sizeof(header)}, {&store, sizeof(store)}, {nullptr, 1}}};
+  if (!page_notifier_.TrySend(pieces))
+    std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
+}
+
+void KernelLink::ForgetPages(InodeId inode) {
+  if (stopped_) return;
+  const KernelGate::Writing writing(gate_);
+  fuse_notify_inval_inode_out body{.ino = inode.value, .off = 0, .len = 0};
+  fuse_out_header header{
+      .len = sizeof(header) + sizeof(body), .error = FUSE_NOTIFY_INVAL_INODE, .unique = 0};
+  const std::array<iovec, 2> pieces{{{&header, sizeof(header)}, {&body, sizeof(body)}}};
   if (!page_notifier_.TrySend(pieces))
     std::ignore = ::writev(descriptor_, pieces.data(), pieces.size());
 }
@@ -327,6 +340,7 @@ void KernelLink::AdaptRequest(std::span<std::byte> message) {
   request_node = header.nodeid;
   header.nodeid = InodeOfNode(request_node).value;
   known_.Asked(request_node);
+  created_.OnRequest(InodeId(header.nodeid));
   calling_user = header.uid;
   // Groups are looked up by the process: one that is squashed has none.
   if (squash_.AppliesTo(header.uid)) {

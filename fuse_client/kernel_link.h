@@ -14,6 +14,7 @@
 
 #include "common/ids.h"
 #include "fuse_client/call_watch.h"
+#include "fuse_client/created_inodes.h"
 #include "fuse_client/directory_nodes.h"
 #include "fuse_client/isolated_notifier.h"
 #include "fuse_client/kernel_gate.h"
@@ -67,6 +68,8 @@ class KernelLink {
   const std::string& device() const { return device_; }
   const Squash& squash() const { return squash_; }
   KernelNames& names() { return names_; }
+  CreatedInodes& created() { return created_; }
+  const ProcDirectory& processes() const { return processes_; }
   NameExpirer& expirer() { return expirer_; }
   IsolatedNotifier& page_notifier() { return page_notifier_; }
   // Lets the kernel cache names. REQUIRES: it checks permissions, and INIT is being answered.
@@ -90,9 +93,11 @@ class KernelLink {
   void ForgetAttributes(InodeId inode) const;
   // Returns false if the kernel does not have the node.
   bool ForgetNodeAttributes(NodeId node) const;
-  // The kernel ignores the invalidation of an inode that a listing has yet to create. This waits
-  // until it has that inode, for KernelNames::kMaxTakeTime at most (rule L3).
-  void AwaitListedInode(InodeId inode);
+  // The kernel ignores the invalidation of an inode that a listing or a create has yet to give it.
+  // This waits until it has that inode, for KernelNames::kMaxTakeTime at most (rule L3).
+  void AwaitNewInode(InodeId inode);
+  // Has the kernel write back and drop the file's pages. It waits for those that are locked.
+  void ForgetPages(InodeId inode);
   // Implements that method of KernelCache. REQUIRES: this thread is going to reply to its request.
   void ForgetAttributesUnlessReplied(InodeId directory) const;
 
@@ -164,6 +169,7 @@ class KernelLink {
   LockFence lock_fence_{processes_};
   const TickClock ticks_;
   KernelNames names_{ticks_, TickClock::Tick(), ObserveThread};
+  CreatedInodes created_{ticks_, ObserveThread};
   DirectoryNodes nodes_;
   PathRetries retries_{[this](uint32_t thread) { return calls_.IsWaiting(thread); }};
   std::atomic<bool> stopped_{false};

@@ -12,8 +12,6 @@ namespace cairn::fuse {
 namespace {
 
 constexpr Duration kSweepInterval = std::chrono::milliseconds(100);
-// Taking a reply costs microseconds. A thread that has run this much longer is past it.
-constexpr Duration kRunTimePastReply = std::chrono::milliseconds(2);
 
 Duration DurationOf(const timespec& time) {
   return std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec);
@@ -300,7 +298,6 @@ bool KernelNames::HasRevoked(InodeId directory) {
   return false;
 }
 
-// A written reply makes its thread runnable, and the thread takes it before it rests again.
 void KernelNames::ObserveThreads(InodeId directory) {
   std::vector<std::pair<uint32_t, uint64_t>> waiting;
   {
@@ -318,11 +315,7 @@ void KernelNames::ObserveThreads(InodeId directory) {
     const absl::MutexLock lock(&mu_);
     const auto reply = untaken_.find(thread);
     if (reply == untaken_.end() || reply->second.grants.front() != number) continue;
-    std::optional<Duration>& first = reply->second.run_time;
-    if (!first) first = activity.run_time;
-    const bool has_run =
-        first && activity.run_time && *activity.run_time - *first >= kRunTimePastReply;
-    if (activity.rests || has_run) MarkTaken(reply, clock_.Now());
+    if (HasTakenReply(activity, reply->second.run_time)) MarkTaken(reply, clock_.Now());
   }
 }
 

@@ -8,6 +8,7 @@ ListingGrants::ListingGrants(fuse_req_t request, InodeId directory)
     : files_(FileSystemOf(request)),
       link_(KernelLinkOf(request)),
       scopes_(ScopesOf(request)),
+      generations_(ContextOf(request).generations),
       directory_(directory) {
   link_.names().OnRequest(thread_);
 }
@@ -36,6 +37,7 @@ fuse_entry_param ListingGrants::Grant(const DirectoryItem& item) {
   }
   link_.nodes().Vacate({node, item.name});
   fuse_entry_param parameters = EntryParameters(entry->attributes);
+  parameters.generation = generations_.Of(inode);
   parameters.entry_timeout = Seconds(std::min(ticket->timeout, entry->valid));
   parameters.attr_timeout = parameters.entry_timeout;
   return parameters;

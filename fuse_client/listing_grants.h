@@ -24,6 +24,7 @@ class ListingGrants {
   MountedFileSystem& files_;
   KernelLink& link_;
   const WriteScopes& scopes_;
+  const InodeGenerations& generations_;
   const InodeId directory_;
   const uint32_t thread_ = KernelLink::CallingThread();
   const BootTime began_ = link_.names().Now();

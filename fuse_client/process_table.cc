@@ -34,6 +34,25 @@ std::vector<uint32_t> ListNumberedEntries(const std::string& directory, bool& co
   return numbers;
 }
 
+InodeId ReadInodeOf(const std::string& fdinfo) {
+  std::istringstream words(ReadProcFile(fdinfo));
+  for (std::string word; words >> word && word != "ino:";) continue;
+  uint64_t shown = 0;
+  words >> shown;
+  return InodeId(FromShownInode(shown));
+}
+
+// The threads share their mappings, but the first one shows none once it has exited.
+std::string ReadMappingsOf(uint32_t process) {
+  bool complete = true;
+  const std::string threads = fmt::format("/proc/{}/task", process);
+  for (const uint32_t thread : ListNumberedEntries(threads, complete)) {
+    std::string mappings = ReadProcFile(fmt::format("{}/{}/maps", threads, thread));
+    if (!mappings.empty()) return mappings;
+  }
+  return "";
+}
+
 // The kernel does not show who has called PR_SET_CHILD_SUBREAPER. The last id of NSpid is 1 for the
 // first process of a container.
 bool IsInitOrSubreaper(const std::string& status) {
@@ -110,10 +129,14 @@ OpenInodes ProcDirectory::OpenInodesOf(uint32_t process) const {
       const std::string link = fmt::format("{}/{}", directory, descriptor);
       struct statx file{};
       // With this flag the kernel answers from memory, also for a mount that hangs.
-      if (::statx(AT_FDCWD, link.c_str(), AT_STATX_DONT_SYNC, STATX_INO, &file) != 0) {
+      if (::statx(AT_FDCWD, link.c_str(), AT_STATX_DONT_SYNC, STATX_INO, &file) == 0) {
+        if (fmt::format("{}:{}", file.stx_dev_major, file.stx_dev_minor) == device_)
+          open.inodes.emplace(FromShownInode(file.stx_ino));
+      } else if (errno == EIO) {  // The kernel has replaced its inode (inode_generations.h).
+        open.inodes.insert(
+            ReadInodeOf(fmt::format("{}/{}/fdinfo/{}", threads, thread, descriptor)));
+      } else {
         open.complete = open.complete && errno == ENOENT;
-      } else if (fmt::format("{}:{}", file.stx_dev_major, file.stx_dev_minor) == device_) {
-        open.inodes.emplace(FromShownInode(file.stx_ino));
       }
     }
     if (!descriptors.empty()) break;
@@ -124,6 +147,24 @@ OpenInodes ProcDirectory::OpenInodesOf(uint32_t process) const {
 std::vector<uint32_t> ProcDirectory::ListProcesses() const {
   bool complete = true;
   return ListNumberedEntries("/proc", complete);
+}
+
+// A line begins like "7f2c4000-7f2c5000 rw-s 00000000 00:39 65538" (proc_pid_maps(5)).
+bool ProcDirectory::IsMappedWritable(InodeId inode) const {
+  for (const uint32_t process : ListProcesses()) {
+    std::istringstream mappings(ReadMappingsOf(process));
+    for (std::string line; std::getline(mappings, line);) {
+      const size_t mode = line.find(' ') + 1;
+      if (line.size() < mode + 4 || line[mode + 1] != 'w' || line[mode + 3] != 's') continue;
+      std::istringstream fields(line.substr(mode + 4));
+      uint64_t offset = 0, major = 0, minor = 0, shown = 0;  // NOLINT(*-isolate-declaration)
+      char colon = 0;
+      fields >> std::hex >> offset >> major >> colon >> minor >> std::dec >> shown;
+      if (InodeId(FromShownInode(shown)) == inode && fmt::format("{}:{}", major, minor) == device_)
+        return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace cairn::fuse

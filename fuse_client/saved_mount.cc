@@ -51,6 +51,7 @@ Status SaveMount(MountContext& mount, v1::MountHandover& saved) {
   mount.change_keys.Save(*saved.mutable_change_keys());
   mount.directory_keys.Save(*saved.mutable_directory_keys());
   mount.scopes.Save(*saved.mutable_scopes());
+  mount.generations.Save(*saved.mutable_generations());
   mount.deletions.Save(*saved.mutable_deletions());
   return OkStatus();
 }
@@ -83,6 +84,9 @@ Status RestoreMount(const v1::MountHandover& saved, const std::vector<OpenFilePt
     RETURN_IF_ERROR(mount.directory_keys.Add(InodeId(each.directory()), each.key()));
   }
   mount.scopes.Restore(saved.scopes());
+  mount.generations.Restore(saved.generations(), [&mount](uint64_t handle) {
+    return mount.open_files.Find(handle) != nullptr;
+  });
   mount.deletions.Restore(saved.deletions());
   std::deque<InheritedRequest> requests{{saved.connection().init_request()}};
   for (const std::string& request : saved.connection().waiting_requests())

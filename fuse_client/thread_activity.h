@@ -18,6 +18,10 @@ struct ThreadActivity {
 // this call may be the one that writes its mapped files back.
 ThreadActivity ObserveThread(uint32_t thread);
 
+// Tells whether a thread that waited for a reply, which is written now, has taken it.
+// `first_run_time` is kept between the observations of that thread.
+bool HasTakenReply(const ThreadActivity& activity, std::optional<Duration>& first_run_time);
+
 // Returns false if the thread is in a system call or hidden. Nothing can be seen of one that runs:
 // if it is `about_to_wait`, this waits for that, and otherwise returns true.
 bool MayBeInPageFault(uint32_t thread, bool about_to_wait);

@@ -10,12 +10,15 @@ import hashlib
 import json
 import os
 import shutil
+import signal
 import sys
 import threading
 
 from released import NEW, NEW_VERSION, RELEASES, can_be_built, old_programs, version_of
+from hand_made import mount_processes
 from harness import main, run, wait_until
 from mixed_cluster import SERVERS, SKIPPED, isolate, mixed_cluster, using
+from mounts.lost_session_test import Program
 from quota_race import PIECE, race
 from sample_features import assert_features_whole, assert_features_work
 from sample_tree import assert_tree, describe, make_tree, pattern, write
@@ -123,6 +126,41 @@ def a_rolling_upgrade_and_the_way_back_lose_nothing():
             assert_features_whole(fresh / "features", RELEASE)
         with using(old):
             cluster.cairn("fsck")
+
+
+def a_new_mount_survives_its_crashes_beside_old_servers():
+    old = old_programs(RELEASE)
+    with mixed_cluster() as cluster:
+        cluster.open_stored(RELEASE, old)
+        new, other = cluster.mount_with(NEW), cluster.mount_with(old)
+        log = cluster.directory / f"log/{new.name}.log"
+
+        def crash(count):
+            worker, = mount_processes(new)
+            os.kill(worker, signal.SIGKILL)
+            wait_until(lambda: log.read_text().count("recovered from the crash") == count, 90,
+                       "the recovery")
+
+        with contextlib.closing(Program(new)) as writer:
+            write(other / "file", 100_000)
+            writer.do("(file := at('file', os.O_RDWR | os.O_APPEND))",
+                      "fcntl.flock(file, fcntl.LOCK_EX)", "os.write(file, b'kept')",
+                      "os.fsync(file)")
+            run(NEW / "cairn", "sync", new)
+            crash(1)
+            assert run("flock", "-n", other / "file", "true", check=False).returncode == 1
+            for number in (1, 2, 3):
+                cluster.pause("chunk", number)
+            writer.do("os.write(file, b'lost')")
+            crash(2)
+            for number in (1, 2, 3):
+                cluster.resume("chunk", number)
+            assert writer.ask("os.fsync(file)") == "EIO"
+        assert 'lost writes path="/file"' in log.read_text()
+        run("flock", "-w", "90", other / "file", "true")
+        assert (other / "file").read_bytes()[100_000:] in (b"kept", b"keptlost")
+        run(NEW / "cairn", "resume", new)
+        exercise(cluster, "recovered")
 
 
 def stored_features_work_through_a_mount_of_one_release_and_a_leader_of_the_other():
@@ -367,4 +405,5 @@ if __name__ == "__main__":
     else:
         cases.append(stored_features_work_through_a_mount_of_one_release_and_a_leader_of_the_other)
         cases.append(an_old_mount_reads_and_overwrites_coded_files)
+        cases.append(a_new_mount_survives_its_crashes_beside_old_servers)
     main(*cases)

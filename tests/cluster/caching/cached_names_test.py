@@ -50,6 +50,20 @@ def make_file(path):
     return path
 
 
+def a_new_file_needs_no_request_for_its_attributes():
+    with cluster(**SMALL) as c:
+        place, port = c.root / "measured", free_port()
+        place.mkdir()
+        c.cairn("mount", place, "-o", f"metrics={port}")
+        c.mounts.append(place)
+        (place / "own").mkdir()
+        for number in range(500):
+            os.close(os.open(place / f"own/{number}", os.O_WRONLY | os.O_CREAT))
+        getattrs = total(metrics(f"http://127.0.0.1:{port}"), REQUESTS + '{operation="getattr"}')
+        print(getattrs)
+        assert getattrs < 100, getattrs
+
+
 def a_repeated_stat_needs_no_request():
     with cluster(**SMALL) as c:
         c.root.chmod(0o755)
@@ -265,7 +279,7 @@ def a_killed_mount_exits_although_an_expiry_is_blocked():
 
 
 if __name__ == "__main__":
-    main(a_repeated_stat_needs_no_request,
+    main(a_repeated_stat_needs_no_request, a_new_file_needs_no_request_for_its_attributes,
          no_name_is_stale_after_a_rename_by_another_mount,
          a_stopped_mount_shows_no_stale_name,
          a_new_leader_leaves_no_stale_name,

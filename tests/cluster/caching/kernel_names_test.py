@@ -15,6 +15,13 @@ print(flush=True)
 while True:
     pass
 """
+CREATE_THEN_WAIT = """import os, select, sys
+file = os.open(sys.argv[1], os.O_RDWR | os.O_CREAT)
+print(flush=True)
+while not select.select([sys.stdin], [], [], int(sys.argv[2]))[0]:
+    pass
+print(oct(os.fstat(file).st_mode), os.read(file, 9))
+"""
 
 
 def rounds(c, label):
@@ -53,6 +60,18 @@ def a_rename_by_another_mount_is_seen_at_once():
             assert_rename_is_seen(here / "target", there / "target")
 
 
+def the_creator_of_a_file_sees_the_change_of_another_mount_at_once():
+    with cluster(mounts=2) as c:
+        for number, (here, there) in enumerate(rounds(c, "created")):
+            with subprocess.Popen([sys.executable, "-c", CREATE_THEN_WAIT, here / "file",
+                                   str(number % 2)], text=True, stdin=subprocess.PIPE,
+                                  stdout=subprocess.PIPE) as creator:
+                assert creator.stdout.readline()
+                (there / "file").write_text("theirs")
+                (there / "file").chmod(0o604)
+                assert creator.communicate(timeout=60)[0] == "0o100604 b'theirs'\n"
+
+
 def a_recall_leaves_a_working_directory_and_a_mount_below_it_alone():
     with cluster(mounts=2) as c:
         here, there = next(rounds(c, "kept"))
@@ -71,4 +90,5 @@ def a_recall_leaves_a_working_directory_and_a_mount_below_it_alone():
 
 if __name__ == "__main__":
     main(a_rename_by_another_mount_is_seen_at_once,
+         the_creator_of_a_file_sees_the_change_of_another_mount_at_once,
          a_recall_leaves_a_working_directory_and_a_mount_below_it_alone)

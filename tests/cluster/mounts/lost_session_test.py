@@ -9,7 +9,7 @@ import signal
 import subprocess
 import sys
 
-from harness import binaries, cluster, end_delegations, main, run, stopped, wait_until
+from harness import binaries, cluster, end_delegations, freeze, main, run, stopped, wait_until
 
 # Each holder takes the lock of the file $1 and then runs $JOB, which waits for a line and counts.
 JOB = 'echo locked; read line; echo stale >"$1.counter" && echo changed || echo refused'
@@ -55,7 +55,7 @@ def evict(c, point):
 def asleep(c):
     """The first mount stands still, and has lost its session when it wakes up."""
     mount = c.pid("client1")
-    os.kill(mount, signal.SIGSTOP)
+    freeze(mount)
     try:
         evict(c, c.mount)
         yield
@@ -66,7 +66,7 @@ def asleep(c):
 @contextlib.contextmanager
 def silent_until_its_session_ends(c):
     mount = c.pid("client1")
-    os.kill(mount, signal.SIGSTOP)
+    freeze(mount)
     try:
         wait_until(lambda: "SESSION_SHUT_OUT" in c.cairn("events").stdout, 90, "the session to end")
         yield
@@ -108,6 +108,26 @@ def shell(c, script):
 
 def resume(c):
     return json.loads(run(binaries() / "cairn", "resume", c.mount, "--json").stdout)["was_halted"]
+
+
+def a_dead_mapping_shares_no_page_with_a_later_one():
+    with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c,
+          contextlib.closing(Program(c.mount)) as old, contextlib.closing(Program(c.mount)) as new):
+        (c.mount / "file").write_bytes(b"." * 99999)
+        run("sync", c.mount / "file")
+        old.do("(file := at('file', os.O_RDWR))", "fcntl.lockf(file, fcntl.LOCK_EX)",
+               "(pages := mmap.mmap(file, 0))", "pages[:3]")
+        path = old.ask("at('file', os.O_PATH)")
+        link = f"/proc/{old.ask('os.getpid()')}/fd/{path}"
+        with asleep(c):
+            run("sh", "-c", "printf successor | dd of=file conv=notrunc,fsync", cwd=c.mounts[1])
+        wait_until(lambda: len(c.status()["sessions"]) == 2, 30, "the next session")
+        assert new.ask(f"os.open('{link}', os.O_RDWR)") == "ESTALE"  # It needs no lookup.
+        resume(c)
+        new.do("(pages := mmap.mmap(at('file', os.O_RDWR), 0))", "pages[:9]")
+        assert old.ask("pages.write(b'stale')") == "", "it must die of SIGBUS"
+        new.do("pages.seek(9)", "pages.write(b'!')", "pages.flush()")
+        assert (c.mounts[1] / "file").read_bytes()[:11] == b"successor!."
 
 
 def no_command_destroys_the_source_of_a_lost_copy():
@@ -310,7 +330,7 @@ if __name__ == "__main__":
     main(no_command_destroys_the_source_of_a_lost_copy, a_mount_that_lost_nothing_goes_on,
          a_mount_that_slept_gets_its_open_files_back,
          a_running_mount_that_is_evicted_gets_no_file_back,
-         the_holder_of_a_lost_lock_changes_nothing,
+         the_holder_of_a_lost_lock_changes_nothing, a_dead_mapping_shares_no_page_with_a_later_one,
          a_queued_change_of_the_holder_never_reaches_the_cluster,
          a_file_whose_size_was_still_queued_is_marked_incomplete,
          a_squashed_holder_is_refused_and_others_are_not)

@@ -14,8 +14,8 @@ import time
 
 from accounting.books_test import changes
 from hand_made import mount_processes
-from harness import (binaries, cluster, is_running, kill_outright, main, run, scaled, stopped,
-                     wait_until, worker_of)
+from harness import (binaries, cluster, freeze, is_running, kill_outright, main, run, scaled,
+                     stopped, wait_until, worker_of)
 from mounts.accepted_writes_test import extra_mount, lost_paths
 from mounts.hang_test import start, threads_of
 from mounts.lost_session_test import evict
@@ -349,9 +349,11 @@ def no_other_mount_gets_a_damaged_file_before_its_mark():
 
 def a_file_that_another_mount_has_rewritten_is_not_marked():
     with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as writer:
-        names = ("empty", "emptied", "truncated", "rewritten", "rewritten-empty")
+        names = ("empty", "emptied", "truncated", "small", "appended-empty", "rewritten",
+                 "rewritten-empty", "rewritten-small")
         for name in names:
-            (c.mounts[1] / name).write_bytes(b"" if name.endswith("empty") else b"o" * 99999)
+            size = {"empty": 0, "small": 9}.get(name.split("-")[-1], 99999)
+            (c.mounts[1] / name).write_bytes(b"o" * size)
         run("sync", *(c.mounts[1] / name for name in names))
         writer.do(f"(files := [at(name, os.O_WRONLY | os.O_APPEND) for name in {names}])",
                   "os.write(files[2], b'x' * 99999)", "os.ftruncate(files[2], 0)",
@@ -359,15 +361,66 @@ def a_file_that_another_mount_has_rewritten_is_not_marked():
                   "os.ftruncate(files[1], 0)")
         c.pause("chunk", 1)
         writer.do("[os.write(file, b'lost' * 9999) for file in files]")
-        os.kill(c.pid("client1"), signal.SIGSTOP)
+        freeze(c.pid("client1"))
         c.resume("chunk", 1)
         evict(c, c.mount)
-        for name in names[3:]:
+        run("sh", "-c", 'seq 99999 >>"$0" && sync "$0"', c.mounts[1] / "appended-empty")
+        for name in names[5:]:
             run("sh", "-c", 'seq 99999 >"$0" && sync "$0"', c.mounts[1] / name)
         crash(c)
         cairn("sync", c.mount, check=False)
         marked = cairn("sync", "--list-incomplete", c.mounts[1], check=False).stdout
-        assert sorted(map(os.path.basename, marked.split())) == sorted(names[:3]), marked
+        assert sorted(map(os.path.basename, marked.split())) == sorted(names[:5]), marked
+
+
+def a_small_file_that_is_already_in_the_trash_gets_its_mark():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as writer:
+        names = {"empty": b"", "small": b"head", "intact": b"all"}
+        for name, data in names.items():
+            (c.mounts[1] / name).write_bytes(data)
+        for name in ("empty", "small"):
+            writer.do(f"os.write(at('{name}', os.O_WRONLY | os.O_APPEND), b'.')")
+        freeze(c.pid("client1"))
+        evict(c, c.mount)
+        run("rm", *names, cwd=c.mounts[1])
+        crash(c)
+        cairn("sync", c.mount, check=False)
+        for name, data in names.items():
+            restored = cairn("trash", "restore", c.mounts[1] / name, check=False)
+            written = data if name == "intact" else data + b"."
+            is_whole = (c.mounts[1] / name).read_bytes() == written
+            assert is_whole or "incomplete" in restored.stdout + restored.stderr, (name, restored)
+            assert name != "intact" or restored.returncode == 0, restored
+
+
+def a_mapping_that_has_lost_its_lock_writes_nothing_through_a_later_one():
+    with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as old,
+          program(c.mount) as new):
+        for name in ("shared", "unmapped"):
+            (c.mount / name).write_bytes(b"." * 99999)
+        old.do("(file := at('shared', os.O_RDWR))", "fcntl.flock(file, fcntl.LOCK_EX)",
+               "(pages := mmap.mmap(file, 0))", "pages[:3]", "at('unmapped', os.O_RDWR)")
+        new.do("(reader := at('unmapped'))")
+        settle(c)
+        freeze(c.pid("client1"))
+        evict(c, c.mount)
+        crash(c)
+        with open(c.mounts[1] / "shared", "r+b") as successor:
+            successor.write(b"successor")
+        new.do("(file := at('shared', os.O_RDWR))", "(pages := mmap.mmap(file, 0))", "pages[:9]",
+               "(other := mmap.mmap(at('unmapped', os.O_RDWR), 0))")
+        assert old.ask("os.mkdir(f'{sys.argv[1]}/fenced')") == "EIO"
+        cairn("sync", c.mount)
+        crash(c)  # The next process must keep both decisions.
+        run("cat", c.mount / "shared", c.mount / "unmapped")
+        new.do("os.pread(reader, 1, 0)", "other[:1]", "pages[:9]")
+        assert old.ask("pages.write(b'stale')") == "", "it must die of SIGBUS"
+        new.do("pages.seek(9)", "pages.write(b'!')", "pages.flush()")
+        assert (c.mounts[1] / "shared").read_bytes()[:11] == b"successor!."
+        new.do("pages.close()", "os.close(file)", "(file := at('shared'))")
+        upgrade(c.mount)
+        run("cat", c.mount / "shared")
+        assert new.ask("os.read(file, 10)") == "b'successor!'"
 
 
 def a_deletion_that_spans_crashes_is_undone_as_a_whole():
@@ -557,7 +610,7 @@ def a_mount_that_was_evicted_and_killed_keeps_its_next_session():
     with cluster(meta=1, mounts=2) as c, program(c.mount) as holder:
         (c.mounts[1] / "lock").touch()
         settle(c)
-        os.kill(c.pid("client1"), signal.SIGSTOP)
+        freeze(c.pid("client1"))
         # The next process then has no cached names to wait for, and asks for its session at once.
         wait_until(lambda: any(int(each["silent_ms"]) > 5000 for each in c.status()["sessions"]),
                    30, "the mount to fall silent")
@@ -706,7 +759,7 @@ def a_mount_that_keeps_crashing_or_has_damaged_state_ends():
                 pid = worker_of(keeper)
             wait_until(lambda: "keeps crashing" in (c.root / "log").read_text(), 30, "the reason")
         with extra_mount(c, "rw") as (point, pid):
-            os.kill(pid, signal.SIGSTOP)
+            freeze(pid)
             (state,) = (each for each in pathlib.Path(f"/proc/{pid}/fd").iterdir()
                         if "cairn-state" in os.readlink(each))
             with open(state, "r+b") as memory:
@@ -808,6 +861,8 @@ if __name__ == "__main__":
          the_death_of_a_host_names_a_file_that_was_only_mapped,
          a_file_that_another_mount_has_rewritten_is_not_marked,
          no_other_mount_gets_a_damaged_file_before_its_mark,
+         a_small_file_that_is_already_in_the_trash_gets_its_mark,
+         a_mapping_that_has_lost_its_lock_writes_nothing_through_a_later_one,
          a_deletion_that_spans_crashes_is_undone_as_a_whole, the_recovery_needs_no_certificate_file,
          an_idle_database_does_not_halt_its_user, a_second_crash_leaves_a_synced_file_writable,
          root_can_resume_the_mount_of_a_user, lost_changes_of_names_are_named,
