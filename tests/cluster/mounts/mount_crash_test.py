@@ -591,6 +591,41 @@ def a_mount_of_a_read_only_export_keeps_its_session():
             assert is_locked(c.mount / "web/file")
 
 
+def a_mount_of_an_export_marks_its_files_with_its_renewed_certificate():
+    with cluster(meta=1, chunkservers=1, copies=1) as c:
+        (c.mount / "web").mkdir()
+        for name, size in (("small", 9), ("large", 99999), ("intact", 9)):
+            (c.mount / "web" / name).write_bytes(b"o" * size)
+        cairn("sync", c.mount)
+        c.cairn("export", "set", "guest", "--path", "/web")
+        point, tls, log = c.root / "guest", c.root / "guest-tls", c.root / "log"
+        issue = ("tls", "issue", "client", "guest", "--ca-dir", c.directory / "tls", "--out", tls)
+        cairn(*issue, "--days", 1)
+        point.mkdir()
+        c.mounts.append(point)
+        servers = ",".join(member["address"] for member in c.meta_ls()["members"])
+        run(binaries() / "cairn-fuse", f"{servers}:/web", point, "-o",
+            f"ca={tls}/ca.crt,cert={tls}/client.crt,key={tls}/client.key,log={log}")
+        cairn(*issue, "--force")
+        wait_until(lambda: "certificate reloaded" in log.read_text(), 30, "the renewal")
+        renewed = (tls / "client.crt").read_bytes()
+        shutil.rmtree(tls)
+        worker = next(mount_processes(point))
+        state, = (each for each in pathlib.Path(f"/proc/{worker}/fd").iterdir()
+                  if each.is_symlink() and "cairn-state" in os.readlink(each))
+        wait_until(lambda: renewed in state.read_bytes(), 30, "the record of the certificate")
+        with program(point) as writer, stopped(c.pid("chunk1")):
+            writer.do("at('intact', os.O_WRONLY)",
+                      "os.write(at('large', os.O_WRONLY), b'lost')",
+                      "os.write(at('small', os.O_WRONLY | os.O_APPEND), b'lost' * 9999)")
+            os.kill(worker, signal.SIGKILL)
+            wait_until(lambda: "recovered from the crash" in log.read_text(), 90, "the recovery")
+        cairn("resume", point)
+        wait_until(lambda: sorted(cairn("sync", "--list-incomplete", c.mount, check=False)
+                                  .stdout.split()) == [f"{c.mount}/web/large",
+                                                       f"{c.mount}/web/small"], 30, "the marks")
+
+
 def kills_of_a_mount_that_only_reads_keep_its_lock():
     with cluster(meta=1, mounts=2) as c, program(c.mount) as holder:
         (c.mounts[1] / "in").mkdir()
@@ -869,6 +904,7 @@ if __name__ == "__main__":
          a_command_that_only_reads_is_repeated,
          an_outage_during_the_recovery_leaves_intact_files_unmarked,
          synchronous_changes_stay_synchronous, a_mount_of_a_read_only_export_keeps_its_session,
+         a_mount_of_an_export_marks_its_files_with_its_renewed_certificate,
          kills_of_a_mount_that_only_reads_keep_its_lock,
          a_mount_that_was_evicted_and_killed_keeps_its_next_session,
          every_write_is_there_once_or_its_file_is_named, a_job_a_watch_and_a_frozen_file_carry_on,
