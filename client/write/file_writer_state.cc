@@ -88,7 +88,7 @@ void FileWriter::LogLoss(LossCause cause, const Status& error) {
   v1::LossMark mark;
   mark.set_generation(contents_.map().generation());
   mark.set_token(tokens().For(TokenUse::kWrite));
-  if (cause == v1::MountLoss::CAUSE_SESSION_LOST || contents_.committed_chunks().empty())
+  if (contents_.committed_chunks().empty())
     *mark.mutable_modify_time() = contents_.attributes().modify_time();
   losses().RecordWrite(id(), cause, error, mark,
                        {contents_.attributes().uid(), tokens().Writer().uid()});

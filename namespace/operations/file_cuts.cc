@@ -119,7 +119,7 @@ Status TruncateFile(const v1::Command& command, const v1::Caller& caller, uint64
   v1::Attributes& attributes = *inode.mutable_attributes();
   if (size_bytes == 0) attributes.clear_is_incomplete();
   if (size_bytes == 0 && txn.state().cluster_version() >= kSharedHostsClusterVersion)
-    inode.set_emptied_generation(inode.file().generation());
+    inode.set_emptied_generation(inode.file().generation() + 1);
   if (!IsRoot(caller)) attributes.set_mode(WithoutSetId(attributes, caller));
   RETURN_IF_ERROR(DropCapability(inode, txn));
   MarkModified(inode, command.time());
@@ -142,7 +142,11 @@ std::optional<uint64_t> SmallestCutSince(const v1::InodeRecord& inode, uint64_t 
 }
 
 bool WasEmptiedSince(const v1::InodeRecord& inode, uint64_t generation) {
-  return inode.emptied_generation() > generation && SmallestCutSince(inode, generation) == 0U;
+  return inode.emptied_generation() > generation + 1 && SmallestCutSince(inode, generation) == 0U;
+}
+
+bool WasEmptiedIn(const v1::InodeRecord& inode, uint64_t generation) {
+  return inode.emptied_generation() == generation + 1 && inode.file().generation() == generation;
 }
 
 Cuts KnownCuts(const v1::InodeRecord& inode) {

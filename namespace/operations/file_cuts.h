@@ -37,6 +37,8 @@ std::optional<uint64_t> SmallestCutSince(const v1::InodeRecord& inode, uint64_t 
 // Returns whether a program has truncated the file to nothing after the writes of `generation`. A
 // cut at 0 does not tell, because the end of a writer's session makes one in small files too.
 bool WasEmptiedSince(const v1::InodeRecord& inode, uint64_t generation);
+// Returns whether the file still has that generation, and was emptied before or after its writes.
+bool WasEmptiedIn(const v1::InodeRecord& inode, uint64_t generation);
 
 // What clients and chunkservers are to know: unfinished cuts and remembered finished ones, for
 // bytes written before a cut may reach a chunk that was not there when it was trimmed. Lengths

@@ -119,7 +119,7 @@ void SetTimes(const v1::SetAttributesRequest& request, const v1::Time& now,
 bool IsRewrittenSince(const v1::LossMark& loss, const v1::InodeRecord& inode) {
   if (WasEmptiedSince(inode, loss.generation())) return true;
   const v1::Time& time = inode.attributes().modify_time();
-  return loss.has_modify_time() &&
+  return loss.has_modify_time() && WasEmptiedIn(inode, loss.generation()) &&
          (IsLater(time, loss.modify_time()) || IsLater(loss.modify_time(), time));
 }
 
