@@ -36,10 +36,6 @@ bool IsWritable(const v1::RecordedDescriptor& record) {
   return (record.saved().flags() & O_ACCMODE) != O_RDONLY;
 }
 
-bool IsMappable(const v1::RecordedDescriptor& record) {
-  return (record.saved().flags() & O_ACCMODE) == O_RDWR;
-}
-
 InodeId InodeOfRecord(const v1::RecordedDescriptor& record) {
   return InodeId(record.saved().inode());
 }
@@ -271,7 +267,7 @@ Result<OpenFilePtr> CrashRecovery::Attach(const v1::RecordedDescriptor& record) 
   v1::SavedFile saved = record.file();
   const v1::Attributes& known = saved.entry().attributes();
   if (!IsWritable(record)) file->writer().MakeHandleReader();
-  if (IsMappable(record)) {
+  if ((record.saved().flags() & O_ACCMODE) == O_RDWR) {
     file->OnOpenForMapping();
     file->InheritPages(known.size() != entry.attributes().size() ||
                        FromTime(known.modify_time()) != FromTime(entry.attributes().modify_time()));
@@ -376,18 +372,11 @@ Result<std::vector<OpenFilePtr>> CrashRecovery::RestoreDescriptors() {
     files.back()->number = record.handle();
   }
   RestoreLocks(files);
-  // The kernel would write the pages of a dead mapping back through a live one of the same file.
-  std::set<InodeId> mappable_by_dead;
-  for (const v1::RecordedDescriptor& record : state_.descriptors()) {
-    if (IsMappable(record) && !record.is_refused() && !MayReturn(record))
-      mappable_by_dead.insert(InodeOfRecord(record));
-  }
   auto file = files.begin();
   for (const v1::RecordedDescriptor& record : state_.descriptors()) {
     const OpenFilePtr& handle = *file++;
     if (handle->session == kUnleased) continue;
-    const bool shares_pages = IsMappable(record) && mappable_by_dead.contains(handle->inode);
-    const bool is_refused = !IsResumed(record) && (!MayReturn(record) || shares_pages);
+    const bool is_refused = !IsResumed(record) && !MayReturn(record);
     parts_.reopener.AddRecovered(OpenerOf(record), handle, is_refused);
     if (!is_refused || record.is_refused()) continue;
     LOG_WARN("open file returns EIO until it is closed path=\"{}\" inode={} cause=\"a crash\"",

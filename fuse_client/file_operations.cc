@@ -158,10 +158,22 @@ void Read(fuse_req_t request, fuse_ino_t inode, size_t size, off_t offset, fuse_
   fuse_reply_iov(request, pieces.data(), static_cast<int>(pieces.size()));
 }
 
+// A page may hold the stores of a dead mapping, and is then lost with that mapping's descriptor.
+// Nobody may ask /proc who maps the file, because munmap(2) blocks that while it awaits this write.
+OpenFilePtr FileOfPage(fuse_req_t request, InodeId inode, const fuse_file_info* file) {
+  MountContext& mount = ContextOf(request);
+  const std::vector<uint64_t> dead = mount.files.ListDeadMappableHandles(inode);
+  const bool is_suspect = mount.generations.NeedsCheck(inode, dead);
+  const std::shared_ptr<Handle> handle = is_suspect ? mount.open_files.Find(dead.back()) : nullptr;
+  return handle != nullptr ? handle->file : FileOf(request, file);
+}
+
 void Write(fuse_req_t request, fuse_ino_t inode, const char* data, size_t size, off_t offset,
            fuse_file_info* file) {
   const int flags = file->writepage != 0 ? kOfPage : file->flags;
-  Status status = FileSystemOf(request).Write(fuse_req_ctx(request)->uid, FileOf(request, file),
+  const OpenFilePtr open =
+      flags == kOfPage ? FileOfPage(request, InodeOf(inode), file) : FileOf(request, file);
+  Status status = FileSystemOf(request).Write(fuse_req_ctx(request)->uid, open,
                                               static_cast<uint64_t>(offset),
                                               std::as_bytes(std::span(data, size)), flags);
   flags == kOfPage ? ScopesOf(request).OnPageWritten(InodeOf(inode)) : NoteWritten(request, inode);

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <filesystem>
@@ -43,14 +44,28 @@ InodeId ReadInodeOf(const std::string& fdinfo) {
 }
 
 // The threads share their mappings, but the first one shows none once it has exited.
-std::string ReadMappingsOf(uint32_t process) {
+std::string ReadMappingsOf(uint32_t process, std::string_view file) {
   bool complete = true;
   const std::string threads = fmt::format("/proc/{}/task", process);
   for (const uint32_t thread : ListNumberedEntries(threads, complete)) {
-    std::string mappings = ReadProcFile(fmt::format("{}/{}/maps", threads, thread));
+    std::string mappings = ReadProcFile(fmt::format("{}/{}/{}", threads, thread, file));
     if (!mappings.empty()) return mappings;
   }
   return "";
+}
+
+// The line begins like "7f2c4000-7f2c5000 rw-s 00000000 00:39 65538" (proc_pid_maps(5)).
+bool IsSharedMappingOf(const std::string& line, const std::string& device, InodeId inode) {
+  const size_t sharing = line.find(' ') + 4;
+  if (sharing >= line.size() || line[sharing] != 's') return false;
+  std::istringstream fields(line.substr(sharing + 1));
+  uint64_t offset = 0;
+  uint32_t major = 0;
+  char colon = 0;
+  uint32_t minor = 0;
+  uint64_t shown = 0;
+  fields >> std::hex >> offset >> major >> colon >> minor >> std::dec >> shown;
+  return InodeId(FromShownInode(shown)) == inode && fmt::format("{}:{}", major, minor) == device;
 }
 
 // The kernel does not show who has called PR_SET_CHILD_SUBREAPER. The last id of NSpid is 1 for the
@@ -149,22 +164,22 @@ std::vector<uint32_t> ProcDirectory::ListProcesses() const {
   return ListNumberedEntries("/proc", complete);
 }
 
-// A line begins like "7f2c4000-7f2c5000 rw-s 00000000 00:39 65538" (proc_pid_maps(5)).
+// A mapping that is read-only now may become writable. Only the flag "sh" tells that, and smaps
+// takes long to read.
 bool ProcDirectory::IsMappedWritable(InodeId inode) const {
-  for (const uint32_t process : ListProcesses()) {
-    std::istringstream mappings(ReadMappingsOf(process));
+  const auto has_mapping = [&](uint32_t process, bool with_flags) {
+    std::istringstream mappings(ReadMappingsOf(process, with_flags ? "smaps" : "maps"));
     for (std::string line; std::getline(mappings, line);) {
-      const size_t mode = line.find(' ') + 1;
-      if (line.size() < mode + 4 || line[mode + 1] != 'w' || line[mode + 3] != 's') continue;
-      std::istringstream fields(line.substr(mode + 4));
-      uint64_t offset = 0, major = 0, minor = 0, shown = 0;  // NOLINT(*-isolate-declaration)
-      char colon = 0;
-      fields >> std::hex >> offset >> major >> colon >> minor >> std::dec >> shown;
-      if (InodeId(FromShownInode(shown)) == inode && fmt::format("{}:{}", major, minor) == device_)
-        return true;
+      if (!IsSharedMappingOf(line, device_, inode)) continue;
+      if (!with_flags) return true;
+      while (std::getline(mappings, line) && !line.starts_with("VmFlags:")) continue;
+      if (line.find(" sh ") != std::string::npos) return true;
     }
-  }
-  return false;
+    return false;
+  };
+  return std::ranges::any_of(ListProcesses(), [&](uint32_t process) {
+    return has_mapping(process, /*with_flags=*/false) && has_mapping(process, /*with_flags=*/true);
+  });
 }
 
 }  // namespace cairn::fuse

@@ -62,8 +62,8 @@ class ProcDirectory final : public ProcessTable {
   std::optional<ProcessIds> IdsOf(uint32_t thread) const override;
   OpenInodes OpenInodesOf(uint32_t process) const override;
   std::vector<uint32_t> ListProcesses() const override;
-  // Returns whether a visible process has a writable shared mapping of the file. It waits for the
-  // processes that are changing their mappings.
+  // Returns whether a visible process has a shared mapping through which it may write the file. It
+  // waits for the processes that are changing their mappings.
   bool IsMappedWritable(InodeId inode) const;
 
  private:

@@ -110,13 +110,43 @@ def resume(c):
     return json.loads(run(binaries() / "cairn", "resume", c.mount, "--json").stdout)["was_halted"]
 
 
+def only_a_rewrite_keeps_a_file_that_has_lost_writes_from_its_mark():
+    with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c,
+          contextlib.closing(Program(c.mount)) as writer):
+        others = {"synced": "true", "appended": "echo more >>$0", "touched": "touch $0",
+                  "rewritten": "echo new >$0"}
+        names = [f"{size}-{change}" for size in (9, 99999) for change in others]
+        for name in names:
+            writer.do(f"(file := at('{name}', os.O_WRONLY | os.O_CREAT | os.O_APPEND))",
+                      f"os.write(file, b'.' * {name.split('-')[0]})", "os.fsync(file)",
+                      "[(os.write(file, b'synced'), os.fsync(file)) for _ in range(3)]",
+                      "globals().setdefault('files', []).append(file)")
+        c.pause("chunk", 1)
+        writer.do("[os.write(file, b'lost' * 9999) for file in files]")
+        with asleep(c):
+            c.resume("chunk", 1)
+            for name in names:
+                run("sh", "-c", others[name.split("-")[1]], name, cwd=c.mounts[1])
+        expected = sorted(f"./{name}" for name in names if not name.endswith("rewritten"))
+
+        def marked():
+            return sorted(run(binaries() / "cairn", "sync", "--list-incomplete", ".",
+                              cwd=c.mounts[1], check=False).stdout.split())
+
+        wait_until(lambda: set(marked()) >= set(expected), 30, "the marks")
+        run(binaries() / "cairn", "sync", c.mount, check=False)
+        assert marked() == expected
+
+
 def a_dead_mapping_shares_no_page_with_a_later_one():
     with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c,
           contextlib.closing(Program(c.mount)) as old, contextlib.closing(Program(c.mount)) as new):
         (c.mount / "file").write_bytes(b"." * 99999)
         run("sync", c.mount / "file")
         old.do("(file := at('file', os.O_RDWR))", "fcntl.lockf(file, fcntl.LOCK_EX)",
-               "(pages := mmap.mmap(file, 0))", "pages[:3]")
+               "(pages := mmap.mmap(file, 0))", "pages[:3]", "(c := __import__('ctypes'))",
+               "(at_start := c.byref(c.c_char.from_buffer(pages)))")
+        assert old.ask("c.CDLL(None).mprotect(at_start, 99999, mmap.PROT_READ)") == "0"
         path = old.ask("at('file', os.O_PATH)")
         link = f"/proc/{old.ask('os.getpid()')}/fd/{path}"
         with asleep(c):
@@ -125,6 +155,7 @@ def a_dead_mapping_shares_no_page_with_a_later_one():
         assert new.ask(f"os.open('{link}', os.O_RDWR)") == "ESTALE"  # It needs no lookup.
         resume(c)
         new.do("(pages := mmap.mmap(at('file', os.O_RDWR), 0))", "pages[:9]")
+        assert old.ask("c.CDLL(None).mprotect(at_start, 99999, mmap.PROT_WRITE)") == "0"
         assert old.ask("pages.write(b'stale')") == "", "it must die of SIGBUS"
         new.do("pages.seek(9)", "pages.write(b'!')", "pages.flush()")
         assert (c.mounts[1] / "file").read_bytes()[:11] == b"successor!."
@@ -333,4 +364,5 @@ if __name__ == "__main__":
          the_holder_of_a_lost_lock_changes_nothing, a_dead_mapping_shares_no_page_with_a_later_one,
          a_queued_change_of_the_holder_never_reaches_the_cluster,
          a_file_whose_size_was_still_queued_is_marked_incomplete,
+         only_a_rewrite_keeps_a_file_that_has_lost_writes_from_its_mark,
          a_squashed_holder_is_refused_and_others_are_not)

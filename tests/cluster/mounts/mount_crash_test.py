@@ -423,6 +423,29 @@ def a_mapping_that_has_lost_its_lock_writes_nothing_through_a_later_one():
         assert new.ask("os.read(file, 10)") == "b'successor!'"
 
 
+def other_users_keep_their_descriptors_but_do_not_write_back_a_dead_mapping():
+    with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as ada,
+          program(c.mount) as ben):
+        for name in ("plain", "mapped", "log"):
+            (c.mount / name).write_bytes(b"." * 99999)
+        run("chmod", "-R", "a+rwX", c.mount)
+        c.root.chmod(0o755)
+        for process, uid in ((ada, ADA), (ben, BEN)):
+            become(process, uid)
+            process.do("(plain := at('plain', os.O_RDWR))",
+                       "(pages := mmap.mmap(at('mapped', os.O_RDWR), 0))")
+        ada.do("(log := at('log', os.O_WRONLY))")
+        settle(c)
+        with stopped(c.pid("chunk1")):
+            ada.do("os.write(log, b'lost')")
+            crash(c)
+        ben.do("os.write(plain, b'kept')", "os.fsync(plain)", "pages[:1]")
+        ada.ask("pages.write(b'stale')")
+        ben.ask("pages.flush()")
+        assert (c.mounts[1] / "plain").read_bytes()[:5] == b"kept."
+        assert (c.mounts[1] / "mapped").read_bytes()[:5] == b"....."
+
+
 def a_deletion_that_spans_crashes_is_undone_as_a_whole():
     with cluster(meta=1, mounts=2) as c, program(c.mount) as remover:
         tree = c.mount / "tree"
@@ -897,6 +920,7 @@ if __name__ == "__main__":
          a_file_that_another_mount_has_rewritten_is_not_marked,
          no_other_mount_gets_a_damaged_file_before_its_mark,
          a_small_file_that_is_already_in_the_trash_gets_its_mark,
+         other_users_keep_their_descriptors_but_do_not_write_back_a_dead_mapping,
          a_mapping_that_has_lost_its_lock_writes_nothing_through_a_later_one,
          a_deletion_that_spans_crashes_is_undone_as_a_whole, the_recovery_needs_no_certificate_file,
          an_idle_database_does_not_halt_its_user, a_second_crash_leaves_a_synced_file_writable,
