@@ -73,6 +73,7 @@ void RestoreCrashedMount(const CrashedMount& crashed, const std::vector<OpenFile
   mount.generations.Restore(state.generations(), [&mount](uint64_t handle) {
     return mount.open_files.Find(handle) != nullptr;
   });
+  mount.link->lock_fence().Restore(mount.files.locks().LostLocks(), state);
   mount.deletions.Restore(state.deletions());
   std::deque<InheritedRequest> requests(crashed.repeated.begin(), crashed.repeated.end());
   requests.push_front({state.connection().init_request()});

@@ -43,9 +43,9 @@ std::shared_ptr<void> CloseHandle(MountContext& mount, const fuse_file_info* fil
   return mount.open_files.Release(file->fh);
 }
 
-// After ESTALE the kernel looks the name up and opens it. `file` may be null.
+// After ESTALE the kernel looks the name up and opens it.
 void HaveItLookedUp(fuse_req_t request, OpenFilePtr file) {
-  if (file != nullptr) FileSystemOf(request).Release(std::move(file));
+  FileSystemOf(request).Release(std::move(file));
   fuse_reply_err(request, ESTALE);
 }
 
@@ -100,7 +100,7 @@ void Create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t mode
 void Open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
   // A lookup gives the kernel a new inode. The open itself may be the first to notice the loss.
   const auto has_dead_mappers = [&] { return !FindDeadMappers(request, InodeOf(inode)).empty(); };
-  if (has_dead_mappers()) return HaveItLookedUp(request, nullptr);
+  if (has_dead_mappers()) return ReplyStatus(request, {ErrorCode::kStaleHandle, "dead mapping"});
   MountedFileSystem& files = FileSystemOf(request);
   Result<MountedFileSystem::Opened> opened =
       files.Open(CallerOf(request), InodeOf(inode), file->flags);

@@ -44,7 +44,12 @@ class KernelLink {
   // `meter` and `records` may be null.
   KernelLink(InodeId root, const Squash& squash, RequestMeter* meter = nullptr,
              RecordStore* records = nullptr)
-      : root_(root), squash_(squash), meter_(meter), slots_(records), nodes_(ticks_, records) {
+      : root_(root),
+        squash_(squash),
+        meter_(meter),
+        slots_(records),
+        lock_fence_(processes_, records),
+        nodes_(ticks_, records) {
     if (meter_ != nullptr) meter_->SetCalls(&calls_);
   }
   ~KernelLink() {
@@ -166,7 +171,7 @@ class KernelLink {
   PageWrites page_writes_{{[this] { return HasQueuedRequests(); }, IsOwnThreadAsleep}};
   KnownInodes known_;
   ProcDirectory processes_;
-  LockFence lock_fence_{processes_};
+  LockFence lock_fence_;
   const TickClock ticks_;
   KernelNames names_{ticks_, TickClock::Tick(), ObserveThread};
   CreatedInodes created_{ticks_, ObserveThread};

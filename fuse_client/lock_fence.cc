@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/hash.h"
 #include "common/logging.h"
 
 namespace cairn::fuse {
@@ -9,6 +10,10 @@ namespace cairn::fuse {
 namespace {
 
 constexpr int kMaxAncestors = 4096;  // Pids that are reused during the walk can form a loop.
+
+uint64_t RecordIdOf(const std::pair<SessionId, InodeId>& file) {
+  return MixBits(file.first.value) ^ file.second.value;
+}
 
 }  // namespace
 
@@ -96,7 +101,12 @@ void LockFence::BeforeOpen(const std::vector<LostLock>& lost, InodeId inode) {
     for (const FileKey& key : FindHeld(lockers, process)) found[key].insert(process);
   }
   const absl::MutexLock lock(&mu_);
-  std::erase_if(files_, [&](const auto& file) { return !lockers.contains(file.first); });
+  std::erase_if(files_, [&](const auto& file) {
+    if (lockers.contains(file.first)) return false;
+    if (records_ != nullptr)
+      records_->Erase(v1::CrashState::kLockHoldersFieldNumber, RecordIdOf(file.first));
+    return true;
+  });
   for (auto& [key, file] : files_) {
     // One look at all processes serves all files, of which there may be thousands.
     if (!is_everybody && key.second != inode) continue;
@@ -105,7 +115,41 @@ void LockFence::BeforeOpen(const std::vector<LostLock>& lost, InodeId inode) {
     if (const std::optional<std::set<uint32_t>>& earlier = file.holders) {
       std::erase_if(holders, [&](uint32_t process) { return !earlier->contains(process); });
     }
-    file.holders = std::move(holders);
+    SetHolders(key, std::move(holders));
+  }
+}
+
+void LockFence::SetHolders(const FileKey& key, std::set<uint32_t> holders) {
+  v1::RecordedLockHolders record;
+  record.set_session(key.first.value);
+  record.set_inode(key.second.value);
+  record.mutable_processes()->Assign(holders.begin(), holders.end());
+  if (records_ != nullptr)
+    records_->Put(v1::CrashState::kLockHoldersFieldNumber, RecordIdOf(key), record);
+  files_[key].holders = std::move(holders);
+}
+
+// The lost locks no longer tell their sessions apart.
+void LockFence::Restore(const std::vector<LostLock>& lost, const v1::CrashState& state) {
+  std::set<FileKey> known;
+  std::map<InodeId, std::set<uint32_t>> holders;
+  for (const v1::RecordedLockHolders& each : state.lock_holders()) {
+    known.emplace(each.session(), each.inode());
+    holders[InodeId(each.inode())].insert(each.processes().begin(), each.processes().end());
+  }
+  std::multiset<std::pair<InodeId, uint32_t>> lost_earlier;
+  for (const v1::RecordedLock& each : state.locks()) {
+    const InodeId inode(each.holding().inode());
+    if (known.contains({SessionId(each.session()), inode}))
+      lost_earlier.emplace(inode, each.holding().pid());
+  }
+  for (const LostLock& each : lost) {
+    if (lost_earlier.extract({each.inode, each.pid}).empty()) holders.erase(each.inode);
+  }
+  const absl::MutexLock lock(&mu_);
+  for (const LostLock& each : lost) {
+    const auto found = holders.find(each.inode);
+    if (found != holders.end()) SetHolders({each.session, each.inode}, found->second);
   }
 }
 

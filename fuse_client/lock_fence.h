@@ -11,8 +11,10 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "cairn/v1/crash_state.pb.h"
 #include "client/file_locks.h"
 #include "fuse_client/process_table.h"
+#include "rpc/record_store.h"
 
 namespace cairn::fuse {
 
@@ -21,7 +23,8 @@ namespace cairn::fuse {
 // recorded pids. It looks at nothing while `lost` is empty. Thread-safe.
 class LockFence {
  public:
-  explicit LockFence(const ProcessTable& processes) : processes_(processes) {}
+  explicit LockFence(const ProcessTable& processes, RecordStore* records = nullptr)
+      : processes_(processes), records_(records) {}
 
   // Returns kIoError if the thread's process or one of its ancestors holds one of the locks.
   // `thread` is 0 for a caller outside the mount's pid namespace.
@@ -29,6 +32,8 @@ class LockFence {
   // A process is about to get a new descriptor of the inode. It looks like the old ones from
   // outside, so this notes who has those.
   void BeforeOpen(const std::vector<LostLock>& lost, InodeId inode);
+  // Takes over the known holders after a crash, except where that has lost a further lock.
+  void Restore(const std::vector<LostLock>& lost, const v1::CrashState& state);
 
  private:
   using FileKey = std::pair<SessionId, InodeId>;
@@ -47,8 +52,11 @@ class LockFence {
   // Returns the processes that may hold a lost lock of the inode.
   std::vector<uint32_t> ListSuspects(const Lockers& lockers, InodeId inode, bool& is_everybody);
   Status Refuse(const FileKey& file, uint32_t holder);
+  void SetHolders(const FileKey& key, std::set<uint32_t> holders)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const ProcessTable& processes_;
+  RecordStore* const records_;
   absl::Mutex mu_;  // It is not held while the table is read.
   std::map<FileKey, LockedFile> files_ ABSL_GUARDED_BY(mu_);
 };

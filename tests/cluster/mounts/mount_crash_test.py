@@ -446,6 +446,28 @@ def other_users_keep_their_descriptors_but_do_not_write_back_a_dead_mapping():
         assert (c.mounts[1] / "mapped").read_bytes()[:5] == b"....."
 
 
+def the_successor_of_a_lost_lock_is_stopped_only_by_a_loss_of_its_own():
+    with (cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as old,
+          program(c.mount) as new):
+        (c.mount / "lock").touch()
+        take, change = "fcntl.flock(at('lock'), fcntl.LOCK_EX)", "os.utime(sys.argv[1])"
+        old.do(take)
+        settle(c)
+        freeze(c.pid("client1"))
+        evict(c, c.mount)
+        crash(c)
+        new.do(take)
+        for _ in range(2):
+            settle(c)
+            crash(c)
+            assert (old.ask(change), new.ask(change)) == ("EIO", "None")
+        settle(c)
+        freeze(c.pid("client1"))
+        evict(c, c.mount)
+        crash(c)
+        assert (old.ask(change), new.ask(change)) == ("EIO", "EIO")
+
+
 def a_deletion_that_spans_crashes_is_undone_as_a_whole():
     with cluster(meta=1, mounts=2) as c, program(c.mount) as remover:
         tree = c.mount / "tree"
@@ -920,6 +942,7 @@ if __name__ == "__main__":
          a_file_that_another_mount_has_rewritten_is_not_marked,
          no_other_mount_gets_a_damaged_file_before_its_mark,
          a_small_file_that_is_already_in_the_trash_gets_its_mark,
+         the_successor_of_a_lost_lock_is_stopped_only_by_a_loss_of_its_own,
          other_users_keep_their_descriptors_but_do_not_write_back_a_dead_mapping,
          a_mapping_that_has_lost_its_lock_writes_nothing_through_a_later_one,
          a_deletion_that_spans_crashes_is_undone_as_a_whole, the_recovery_needs_no_certificate_file,
