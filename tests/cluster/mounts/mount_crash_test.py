@@ -825,7 +825,9 @@ def keeper_of(pid):
 
 
 def is_dead(point):
-    return "not connected" in run("stat", "-f", point, check=False, timeout=60).stderr
+    """A call that is waiting when the keeper ends the connection gets ECONNABORTED."""
+    error = run("stat", "-f", point, check=False, timeout=60).stderr
+    return "not connected" in error or "connection abort" in error
 
 
 def a_mount_that_keeps_crashing_or_has_damaged_state_ends():
@@ -835,7 +837,7 @@ def a_mount_that_keeps_crashing_or_has_damaged_state_ends():
             for crashes in range(1, 6):
                 os.kill(pid, signal.SIGABRT)
                 wait_until(lambda pid=pid: not is_running(pid), 30, "the worker to end")
-                assert is_dead(point) == (crashes == 5)
+                assert is_dead(point) == (crashes == 5), (crashes, (c.root / "log").read_text())
                 pid = worker_of(keeper)
             wait_until(lambda: "keeps crashing" in (c.root / "log").read_text(), 30, "the reason")
         with extra_mount(c, "rw") as (point, pid):
