@@ -102,7 +102,8 @@ def a_pool_counts_the_groups_of_its_older_files():
         c.cairn("dev", "add", "chunk")
         wait_until(lambda: c.status()["pools"][0]["earlier"], 60, "a new generation of groups")
         listed = c.cairn("pool", "ls").stdout
-        assert listed.split()[-1] == str(c.status()["groups"]) != "0", listed
+        head, row = listed.splitlines()[:2]
+        assert row[head.index("GROUPS"):].split()[0] == str(c.status()["groups"]) != "0", listed
 
 
 def status_tells_what_cairn_stores_and_that_the_cluster_is_down():

@@ -200,7 +200,7 @@ def an_overwrite_takes_the_room_of_its_block():
 
 
 def wake_ups(c):
-    """Returns how often the threads of the collector have gone to sleep."""
+    """Returns how often the threads of the collector and the mover have gone to sleep."""
     tasks = pathlib.Path(f"/proc/{c.pid('meta1')}/task").glob("*/status")
     return {lines[0]: line for lines in (task.read_text().splitlines() for task in tasks)
             for line in lines if "layer-" in lines[0] and line.startswith("voluntary")}
@@ -221,7 +221,7 @@ def many_files_go_at_once_and_the_collector_then_sleeps():
         idle = wake_ups(c)
         for number in range(FILES):
             (top / str(number)).write_bytes(bytes(5 * BLOCK))
-        assert len(idle) == 3 and wake_ups(c) == idle, (idle, wake_ups(c))
+        assert len(idle) == 4 and wake_ups(c) == idle, (idle, wake_ups(c))
         take(top, "one")
         for number in range(FILES):
             if number % 10 == 0:
