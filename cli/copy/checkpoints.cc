@@ -93,10 +93,11 @@ Status SyncTree(const Node& directory) {
   struct statvfs space{};
   const bool is_full =
       ::fstatvfs(directory.get(), &space) == 0 && space.f_bavail < space.f_blocks / 10;
+  const std::string advice =
+      std::string(kIncompleteAdvice) + ". The next run replaces those that the source has";
   return {is_full ? ErrorCode::kNoSpace : synced.code(),
           absl::StrReplaceAll(synced.message(),
-                              {{directory.ProcPath() + ": ", ""},
-                               {kIncompleteAdvice, "The next run copies them again"}})};
+                              {{directory.ProcPath() + ": ", ""}, {kIncompleteAdvice, advice}})};
 }
 
 Result<std::unique_ptr<Checkpoints>> Checkpoints::Begin(const Node& root,
