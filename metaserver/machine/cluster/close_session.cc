@@ -42,7 +42,8 @@ Result<std::vector<InodeId>> WrittenBy(SessionId session, const MetadataTransact
 }
 
 // A job holds a flock, and its retry must not take the files that it was writing for complete
-// (decision 0062). Older files are logs or databases, and queues deal with their own jobs.
+// (decision 0062). Files with older contents are logs or databases, and queues deal with their own
+// jobs.
 Status MarkUnfinishedOutputs(SessionId session, std::vector<InodeId> written,
                              MetadataTransaction& txn) {
   if (written.empty() || txn.state().cluster_version() < kSharedHostsClusterVersion)
@@ -66,7 +67,8 @@ Status MarkUnfinishedOutputs(SessionId session, std::vector<InodeId> written,
       continue;
     v1::Attributes& file = *inode->mutable_attributes();
     const v1::Time& begun = file.size() == 0 ? file.change_time() : file.birth_time();
-    if (file.links() == 0 || begun.seconds() < *locked_since) continue;
+    if (file.links() == 0 || std::max(begun.seconds(), inode->emptied_seconds()) < *locked_since)
+      continue;
     file.set_is_incomplete(true);
     txn.StoreInode(*inode);
   }

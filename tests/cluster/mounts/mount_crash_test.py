@@ -317,6 +317,22 @@ def the_death_of_a_host_names_the_small_log_of_a_shell():
         assert "it was writing 1 file. Paths: /own/log" in c.cairn("events").stdout
 
 
+def the_death_of_a_job_marks_the_files_that_it_was_rewriting():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as job:
+        for name in ("lock", "output", "log", "log"):
+            (c.mounts[1] / name).write_bytes(b"old")
+        written = int((c.mounts[1] / "log").stat().st_mtime)
+        wait_until(lambda: time.time() > written + 1.1, 5, "the next second")
+        job.do("fcntl.flock(at('lock'), fcntl.LOCK_EX)")
+        for name, flag in (("output", "O_TRUNC"), ("log", "O_APPEND")):
+            job.do(f"(file := at('{name}', os.O_WRONLY | os.{flag}))",
+                   "os.write(file, b'half' * 9999)", "os.fsync(file)")
+        kill_outright(c.pid("client1"))
+        evict(c, c.mount)
+        marked = cairn("sync", "--list-incomplete", c.mounts[1], check=False).stdout
+        assert marked.split() == [f"{c.mounts[1]}/output"], marked
+
+
 def the_death_of_a_host_names_a_file_that_was_only_mapped():
     with cluster(meta=1, mounts=2) as c, program(c.mount) as holder:
         for name in ("mapped", "read"):
@@ -941,6 +957,7 @@ if __name__ == "__main__":
          the_event_has_the_path_that_another_mount_gave_the_file,
          the_death_of_a_host_names_the_small_log_of_a_shell,
          the_death_of_a_host_names_a_file_that_was_only_mapped,
+         the_death_of_a_job_marks_the_files_that_it_was_rewriting,
          a_file_that_another_mount_has_rewritten_is_not_marked,
          no_other_mount_gets_a_damaged_file_before_its_mark,
          a_small_file_that_is_already_in_the_trash_gets_its_mark,
