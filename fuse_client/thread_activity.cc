@@ -43,7 +43,6 @@ ThreadActivity ParseThreadActivity(std::string_view status, std::string_view sch
   return activity;
 }
 
-// The file "stat" would tell both, but reading it waits for an execve(2), which may wait for us.
 // A written reply makes its thread runnable, and the thread takes it before it rests again.
 bool HasTakenReply(const ThreadActivity& activity, std::optional<Duration>& first_run_time) {
   // Taking a reply costs microseconds. A thread that has run this much longer is past it.
@@ -53,6 +52,7 @@ bool HasTakenReply(const ThreadActivity& activity, std::optional<Duration>& firs
                             *activity.run_time - *first_run_time >= kRunTimePastReply);
 }
 
+// The file "stat" would tell both, but reading it waits for an execve(2), which may wait for us.
 ThreadActivity ObserveThread(uint32_t thread) {
   if (kill(static_cast<pid_t>(thread), 0) != 0 && errno == ESRCH) return {true, std::nullopt};
   const std::string directory = "/proc/" + std::to_string(thread);
