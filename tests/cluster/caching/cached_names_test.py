@@ -60,7 +60,6 @@ def a_new_file_needs_no_request_for_its_attributes():
         for number in range(500):
             os.close(os.open(place / f"own/{number}", os.O_WRONLY | os.O_CREAT))
         getattrs = total(metrics(f"http://127.0.0.1:{port}"), REQUESTS + '{operation="getattr"}')
-        print(getattrs)
         assert getattrs < 100, getattrs
 
 
