@@ -1,6 +1,8 @@
 // The parts that one open file has in each subsystem, and the handle of one open(2).
 #pragma once
 
+#include <fcntl.h>
+
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -121,7 +123,8 @@ class FileHandle final : public OpenFile {
         file_(std::move(file)),
         opener_{who.uid, who.gid, who.groups},
         errors_at_open_(file_->writer().ErrorCursorForNewHandle()),
-        errors_seen_(errors_at_open_) {}
+        errors_seen_(errors_at_open_),
+        inherits_error_((open_flags & O_ACCMODE) != O_RDONLY && HasLostWrites()) {}
   FileHandle(FileStatePtr file, const Identity& who, const v1::SavedDescriptor& saved)
       : OpenFile(file->id(), file->session(), saved.flags()),
         file_(std::move(file)),
@@ -149,6 +152,10 @@ class FileHandle final : public OpenFile {
   Status ShowError() { return writer().ShowError(errors_seen_, errors_shown_); }
   // Returns whether it has had such an error, taken or not.
   bool HasLostWrites() { return writer().HasErrorSince(errors_at_open_); }
+  // An error from before the open concerns bytes that are gone now.
+  void OnEmptied() {
+    if (inherits_error_) writer().AdvanceCursor(errors_seen_, errors_at_open_ + 1);
+  }
   // The last copy through this handle has cloned that file, unless this is 0.
   InodeId cloned_from() const { return cloned_from_; }
   void set_cloned_from(InodeId source) { cloned_from_ = source; }
@@ -159,6 +166,7 @@ class FileHandle final : public OpenFile {
   const WriteErrors::Cursor errors_at_open_;
   WriteErrors::Cursor errors_seen_;
   WriteErrors::Cursor errors_shown_ = 0;
+  const bool inherits_error_ = false;
   ReadaheadPolicy readahead_;
   std::atomic<bool> was_read_{false};
   std::atomic<InodeId> cloned_from_{};

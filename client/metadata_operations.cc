@@ -407,10 +407,12 @@ Result<Entry> MetadataOperations::SetAttributesOf(const Identity& who, InodeId i
     ASSIGN_OR_RETURN(response, admitted.Change<v1::EntryResponse>(v1::METADATA_SET_ATTRIBUTES,
                                                                   std::move(request)));
     if (frees) mount_.near_full.NoteRelease();
+    if (change.size == 0) mount_.files.OnEmptied(inode);
     if (const FileStatePtr open = mount_.files.Find(inode)) {
       open->writer().tokens().LearnAfterChange(response.token());
       open->writer().LearnOwnChange(response);
       if (change.size) open->writer().OnTruncated();
+      if (change.size == 0) open->writer().OnEmptied();
       if (change.size) open->pages()->AwaitRaisedSize();
     }
     return OkStatus();

@@ -447,7 +447,7 @@ class Mount final : public MountedFileSystem {
     if (opened) reopener_.Add(who, opened->file);
     return opened;
   }
-  Result<Entry> SetAttributesThrough(const Identity& who, const FileHandle& handle,
+  Result<Entry> SetAttributesThrough(const Identity& who, FileHandle& handle,
                                      const AttributeChanges& change);
   Status Sync(const OpenFilePtr& file, SyncScope scope);
   void StartBackgroundWork();

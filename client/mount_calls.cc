@@ -118,14 +118,16 @@ void Mount::NoteName(InodeId parent, std::string_view name, const struct stat& a
                         S_ISDIR(attributes.st_mode) ? kDirectory : file);
 }
 
-Result<Entry> Mount::SetAttributesThrough(const Identity& who, const FileHandle& handle,
+Result<Entry> Mount::SetAttributesThrough(const Identity& who, FileHandle& handle,
                                           const AttributeChanges& change) {
   Identity bound = who;
   bound.check_change = [&]() -> Status {
     RETURN_IF_ERROR(session_.CheckAlive(handle.session, handle.inode));
     return who.check_change ? who.check_change() : OkStatus();
   };
-  return metadata_operations_.SetAttributesOf(bound, handle.inode, change);
+  Result<Entry> entry = metadata_operations_.SetAttributesOf(bound, handle.inode, change);
+  if (entry && change.size == 0) handle.OnEmptied();
+  return entry;
 }
 
 Status Mount::Sync(const OpenFilePtr& file, SyncScope scope) {

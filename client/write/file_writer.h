@@ -6,6 +6,7 @@
 // README.md says what moves a write from each phase to the next.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -163,6 +164,10 @@ class FileWriter final : public ReadableFile {
   WriteErrors::Cursor ReadCursor(const WriteErrors::Cursor& cursor) const {
     const absl::MutexLock lock(&mu_);
     return cursor;
+  }
+  void AdvanceCursor(WriteErrors::Cursor& cursor, WriteErrors::Cursor to) const {
+    const absl::MutexLock lock(&mu_);
+    cursor = std::max(cursor, to);
   }
   // The same for an error that neither cursor has seen. It advances only `shown`. After a lost
   // session it ignores `shown`.

@@ -305,6 +305,28 @@ TEST_F(WriteBackTest, ADroppedWriteMarksItsFileUntilThatIsRewritten) {
   EXPECT_EQ(ValueOf(mount_->SyncAtOrBelow(who_, inode_, kPatience)).count, 0U);
 }
 
+// `sort -o` empties its output in this way.
+TEST_F(WriteBackTest, AHandleThatEmptiesAFileGetsOnlyTheErrorsOfItsOwnTime) {
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted")});
+  const OpenFilePtr first = WriteIn(kRootInode, "a");
+  ASSERT_TRUE(Within(
+      kPatience, [&] { return cluster_.metadata().Inode(inode_).attributes().is_incomplete(); }));
+  const OpenFilePtr second = ValueOf(mount_->Open(who_, inode_, O_WRONLY)).file;
+  for (const OpenFilePtr& file : {second, first}) {
+    AttributeChanges change;
+    change.size = 0;
+    change.by_open_handle = true;
+    change.handle = file;
+    ASSERT_TRUE(mount_->SetAttributes(who_, inode_, change));
+  }
+  RequireOk(Write(second, 0, Pattern(kBytes)));
+  EXPECT_TRUE(mount_->Fsync(second).ok());
+  ExpectCode(mount_->Fsync(first), ErrorCode::kNoSpace);
+  Close(first);
+  Close(second);
+  EXPECT_EQ(ValueOf(mount_->SyncAtOrBelow(who_, inode_, kPatience)).count, 0U);
+}
+
 TEST_F(WriteBackTest, TheFilesOfAnInterruptedJobAreSyncedAtOnce) {
   const InodeId other = Copy(kRootInode, "other");
   const InodeId output = Copy(kRootInode, "output");
