@@ -59,6 +59,7 @@ void FileReopener::Add(const Identity& opener, const OpenFilePtr& file) {
 
 // A session that is lost during the recovery is not known to have had locks.
 void FileReopener::AddRecovered(const Identity& opener, const OpenFilePtr& file, bool is_refused) {
+  has_lost_session_ = true;
   absl::MutexLock lock(&mu_);
   is_refused |= std::ranges::count(lost_sessions_, file->session, &LostSession::id) > 0;
   lost_before_recovery_ = std::ssize(lost_sessions_);
@@ -87,6 +88,7 @@ std::vector<uint64_t> FileReopener::ListReadWriteOfLostSessions(InodeId inode,
 }
 
 std::vector<uint64_t> FileReopener::ListRefusedReadWrite(InodeId inode) {
+  if (!has_lost_session_) return {};
   if (ListReadWriteOfLostSessions(inode, /*only_refused=*/false).empty()) return {};
   std::ignore = ReopenFile(inode, mount_.options.timeout);
   return ListReadWriteOfLostSessions(inode, /*only_refused=*/true);
@@ -137,6 +139,7 @@ Status FileReopener::BeforeGetAttributes(InodeId inode) {
 // ---- Lost sessions ----
 
 void FileReopener::BeforeSessionLoss(SessionId session) {
+  has_lost_session_ = true;
   absl::MutexLock lock(&mu_);
   if (std::ranges::find(lost_sessions_, session, &LostSession::id) != lost_sessions_.end()) return;
   const std::vector<InodeId> locked = locks_.LockedFiles(session);

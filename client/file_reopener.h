@@ -120,6 +120,7 @@ class FileReopener {
   FileOperations& operations_;
   const LockManager& locks_;
   std::atomic<bool> stopped_{false};
+  std::atomic<bool> has_lost_session_{false};  // Until then, a lookup needs no lock.
 
   mutable absl::Mutex mu_;
   std::map<Key, Descriptor> descriptors_ ABSL_GUARDED_BY(mu_);
