@@ -63,7 +63,7 @@ void CreatedInodes::ObserveCreator(const Reply& written) {
   if (reply != nullptr && HasTakenReply(activity, reply->run_time)) Erase(written.inode);
 }
 
-bool CreatedInodes::IsUntaken(InodeId inode) {
+bool CreatedInodes::CancelOrIsPending(InodeId inode) {
   if (!has_replies_) return false;
   const auto is_meant = [inode](const Reply& reply) {
     return inode == InodeId() || reply.inode == inode;

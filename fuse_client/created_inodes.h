@@ -35,9 +35,9 @@ class CreatedInodes {
   // The kernel names an inode only after it has taken the reply.
   void OnRequest(InodeId inode);
 
-  // Returns whether the kernel may still store attributes of the inode, or of any inode for 0.
-  // Otherwise it will not store those that are announced either. It may block.
-  bool IsUntaken(InodeId inode) ABSL_LOCKS_EXCLUDED(mu_);
+  // Cancels the unconfirmed announcements of the inode, or of all inodes for 0. Returns whether the
+  // kernel may still store the attributes of a confirmed one. It may block.
+  bool CancelOrIsPending(InodeId inode) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   struct Reply {

@@ -134,7 +134,7 @@ void KernelLink::ForgetAttributes(InodeId inode) const {
 void KernelLink::AwaitNewInode(InodeId inode) {
   constexpr Duration kPollInterval = std::chrono::microseconds(100);
   const Deadline deadline = Deadline::After(KernelNames::kMaxTakeTime);
-  while (created_.IsUntaken(inode) && !deadline.Passed())
+  while (created_.CancelOrIsPending(inode) && !deadline.Passed())
     std::this_thread::sleep_for(kPollInterval);
   while (const std::optional<InodeId> directory = names_.FindUntakenListing(inode)) {
     if (ForgetNodeAttributes(inode.value) || deadline.Passed()) return;

@@ -172,7 +172,7 @@ Status MountUpgrade::PauseAndReplace(uint64_t request, Deadline deadline) {
   const auto have_calls_ended = [&]() -> Status {
     const bool have_stopped = link.gate().HaveReadersStopped();
     RETURN_IF_ERROR(link.calls().ListKept(request));
-    const bool have_ended = have_stopped && !link.created().IsUntaken(InodeId());
+    const bool have_ended = have_stopped && !link.created().CancelOrIsPending(InodeId());
     return have_ended ? OkStatus() : Status(ErrorCode::kBusy, "a call has not finished");
   };
   RETURN_IF_ERROR(Await(have_calls_ended, deadline, /*is_paused=*/true));

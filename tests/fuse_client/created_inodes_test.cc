@@ -23,7 +23,7 @@ class CreatedInodesTest : public ::testing::Test {
 
 TEST_F(CreatedInodesTest, ARecallBeforeTheConfirmationForbidsCachingAndDoesNotWait) {
   ASSERT_TRUE(created_.Announce(kCreated, kCreator));
-  EXPECT_FALSE(created_.IsUntaken(kCreated));
+  EXPECT_FALSE(created_.CancelOrIsPending(kCreated));
   EXPECT_FALSE(created_.Confirm(kCreated));
 }
 
@@ -31,34 +31,34 @@ TEST_F(CreatedInodesTest, ASleepingThreadCountsOnlyOnceItsReplyIsWritten) {
   activity_.rests = true;
   ASSERT_TRUE(created_.Announce(kCreated, kCreator));
   ASSERT_TRUE(created_.Confirm(kCreated));
-  EXPECT_TRUE(created_.IsUntaken(kCreated));
+  EXPECT_TRUE(created_.CancelOrIsPending(kCreated));
   created_.OnReplied(kCreated, /*is_cached=*/true);
-  EXPECT_FALSE(created_.IsUntaken(kCreated));
+  EXPECT_FALSE(created_.CancelOrIsPending(kCreated));
 }
 
 TEST_F(CreatedInodesTest, APreemptedThreadIsAwaitedUntilItHasRun) {
   Reply(kCreated, kCreator);
-  EXPECT_TRUE(created_.IsUntaken(kCreated));
-  EXPECT_TRUE(created_.IsUntaken(InodeId()));
-  EXPECT_FALSE(created_.IsUntaken(InodeId(8)));
+  EXPECT_TRUE(created_.CancelOrIsPending(kCreated));
+  EXPECT_TRUE(created_.CancelOrIsPending(InodeId()));
+  EXPECT_FALSE(created_.CancelOrIsPending(InodeId(8)));
   activity_.run_time = std::chrono::milliseconds(5);
-  EXPECT_FALSE(created_.IsUntaken(kCreated));
+  EXPECT_FALSE(created_.CancelOrIsPending(kCreated));
 }
 
 TEST_F(CreatedInodesTest, ARequestForTheInodeOrTheNextCreateEndsTheWait) {
   Reply(kCreated, kCreator);
   Reply(InodeId(8), kCreator);
-  EXPECT_FALSE(created_.IsUntaken(kCreated));
-  EXPECT_TRUE(created_.IsUntaken(InodeId(8)));
+  EXPECT_FALSE(created_.CancelOrIsPending(kCreated));
+  EXPECT_TRUE(created_.CancelOrIsPending(InodeId(8)));
   created_.OnRequest(InodeId(8));
-  EXPECT_FALSE(created_.IsUntaken(InodeId()));
+  EXPECT_FALSE(created_.CancelOrIsPending(InodeId()));
 }
 
 TEST_F(CreatedInodesTest, ARefusedReplyIsNotAwaited) {
   ASSERT_TRUE(created_.Announce(kCreated, kCreator));
   ASSERT_TRUE(created_.Confirm(kCreated));
   created_.OnReplied(kCreated, /*is_cached=*/false);
-  EXPECT_FALSE(created_.IsUntaken(kCreated));
+  EXPECT_FALSE(created_.CancelOrIsPending(kCreated));
 }
 
 TEST_F(CreatedInodesTest, NothingIsCachedForAHiddenThreadOrWhileTheTableIsFull) {
