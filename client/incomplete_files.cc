@@ -283,6 +283,8 @@ Status IncompleteFiles::Accept(const Identity& who, InodeId file) {
   ASSIGN_OR_RETURN(const bool is_incomplete, IsIncomplete(file));
   if (!is_incomplete) return {ErrorCode::kNoData, "the file is not incomplete"};
   RETURN_IF_ERROR(Change(admitted, who, request));
+  (void)mount_.files.TakeUnreportedError(file).ok();
+  mount_.session.losses().OnToldToProgram(file);
   return mount_.metadata.delegation().Flush(Deadline::After(mount_.options.timeout));
 }
 

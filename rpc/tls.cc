@@ -106,9 +106,11 @@ void TlsContext::StartWatching(const std::string& loaded_stamp) {
 void TlsContext::ReloadIfChanged(Stamps& stamps) const {
   const std::string stamp = StampOf(files_);
   if (stamp == stamps.loaded) return;
+  const std::shared_ptr<const TlsCredentials> before = credentials();
   const Status reloaded = Reload();
   if (reloaded.ok()) {
-    stamps.loaded = stamp;
+    const bool was_from_memory = std::exchange(stamps.loaded, stamp).empty();
+    if (was_from_memory && credentials()->certificate.pem == before->certificate.pem) return;
     LOG_INFO("certificate reloaded file={} expires=\"{}\"", files_.certificate,
              CertificateTimeText(expiry().not_after()));
   } else if (stamp != stamps.refused) {

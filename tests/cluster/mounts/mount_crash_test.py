@@ -248,6 +248,28 @@ def a_user_who_has_synced_goes_on_after_the_loss_of_another():
             root.do(f"os.pwrite({name}, b'after', 0)", f"os.fsync({name})")
 
 
+def the_next_writer_gets_the_error_unless_the_file_is_emptied_or_accepted():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c:
+        names = ("appended", "accepted", "sorted")
+        for name in names:
+            (c.mount / name).write_bytes(b"." * 100_000)
+        settle(c)
+        c.pause("chunk", 1)
+        for name in names:
+            with open(c.mount / name, "ab") as file:
+                file.write(b"lost")
+        os.kill(c.pid("client1"), signal.SIGKILL)
+        c.resume("chunk", 1)
+        cairn("resume", c.mount)
+        cairn("sync", "--accept-incomplete", c.mount / "accepted")
+        append = ("sh", "-c", 'echo more >>"$0"')
+        run(*append, c.mount / "accepted")
+        run("sort", "-o", c.mount / "sorted", "/etc/passwd")
+        assert run(*append, c.mount / "appended", check=False).returncode != 0
+        listed = cairn("sync", "--list-incomplete", c.mount).stdout
+        assert listed.split() == [str(c.mount / "appended")], listed
+
+
 def a_loss_has_its_new_path_and_outlasts_an_ignored_close():
     with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c, program(c.mount) as writer:
         (c.mount / "new").mkdir()
@@ -953,6 +975,7 @@ if __name__ == "__main__":
     main(without_uncommitted_work_programs_see_only_a_pause,
          a_loss_is_named_and_halts_only_the_users_that_it_concerns,
          a_loss_has_its_new_path_and_outlasts_an_ignored_close,
+         the_next_writer_gets_the_error_unless_the_file_is_emptied_or_accepted,
          an_intact_upload_arrives_and_an_unfinished_job_fails,
          the_event_has_the_path_that_another_mount_gave_the_file,
          the_death_of_a_host_names_the_small_log_of_a_shell,
