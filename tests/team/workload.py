@@ -159,6 +159,8 @@ class Workload:
             path = self.local / name / f"part {number % 4}" / f"é-{number}"
             if not path.exists() or self.random.random() < 1 / 3:
                 path.parent.mkdir(parents=True, exist_ok=True)
+                # The cp -a of Debian 13 drops the set-group-ID bit if it cannot keep the owner.
+                os.chown(path.parent, self.owner, -1)
                 path.write_bytes(self.random.randbytes(self.random.choice(sizes)))
         if not (link := self.local / name / "link").is_symlink():
             link.symlink_to("part 0/é-0")
