@@ -317,7 +317,7 @@ TEST_F(WriteBackTest, AHandleThatEmptiesAFileGetsOnlyTheErrorsOfItsOwnTime) {
     change.size = 0;
     change.by_open_handle = true;
     change.handle = file;
-    ASSERT_TRUE(mount_->SetAttributes(who_, inode_, change));
+    ASSERT_TRUE(mount_->SetAttributesOf(who_, inode_, change));
   }
   RequireOk(Write(second, 0, Pattern(kBytes)));
   EXPECT_TRUE(mount_->Fsync(second).ok());
