@@ -145,6 +145,14 @@ std::vector<InodeId> OtherWritableFiles(const ReadView& view, const v1::CloseSes
   return {others.begin(), others.end()};
 }
 
+// A mount that has recovered from a crash knows which files have lost nothing.
+std::vector<InodeId> WithoutIntact(std::vector<InodeId> files,
+                                   const v1::CloseSessionCommand& close) {
+  const std::set<uint64_t> intact(close.intact_files().begin(), close.intact_files().end());
+  std::erase_if(files, [&intact](InodeId file) { return intact.contains(file.value); });
+  return files;
+}
+
 // A thousand events must fit into one reply. The change feed lists all written files, as abandoned.
 void NameWrittenFiles(const ReadView& view, std::vector<InodeId> written,
                       const std::vector<InodeId>& writable, v1::EventRecord& event) {
@@ -193,8 +201,9 @@ void ShutOut(const v1::SessionRecord& session, const std::vector<InodeId>& writt
   txn.mutable_state().set_next_fence(fence.sequence());
   v1::EventRecord event = ShutOutEvent(session, txn);
   if (txn.state().cluster_version() >= kSharedHostsClusterVersion) {
-    NameWrittenFiles(txn, written, OtherWritableFiles(txn, command.close_session(), written),
-                     event);
+    const v1::CloseSessionCommand& close = command.close_session();
+    NameWrittenFiles(txn, WithoutIntact(written, close),
+                     WithoutIntact(OtherWritableFiles(txn, close, written), close), event);
   }
   AddEvent(event, time, txn);
 }
@@ -216,11 +225,7 @@ Result<v1::Outcome> CloseSession(const v1::Command& command, MetadataTransaction
   RETURN_IF_ERROR(EraseAllowances(id, txn));
   RETURN_IF_ERROR(MarkLostFiles(*session, command.close_session(), written, txn));
   RETURN_IF_ERROR(CutItsFiles(id, written, txn));
-  const auto& listed = command.close_session().intact_files();
-  const std::set<uint64_t> intact(listed.begin(), listed.end());
-  std::vector<InodeId> suspects = written;
-  std::erase_if(suspects, [&intact](InodeId file) { return intact.contains(file.value); });
-  RETURN_IF_ERROR(MarkUnfinishedOutputs(id, std::move(suspects), txn));
+  RETURN_IF_ERROR(MarkUnfinishedOutputs(id, WithoutIntact(written, command.close_session()), txn));
   RETURN_IF_ERROR(ReleaseOrphans(id, txn));
   RETURN_IF_ERROR(EndLocks(id, command.close_session().fence(), command, outcome, txn));
   return outcome;
