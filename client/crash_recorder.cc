@@ -86,6 +86,10 @@ void CrashRecorder::UpdateSession() {
   StoreSession();
 }
 
+void CrashRecorder::UpdateSessionAfterReply() {
+  if (records_ != nullptr) pool_.RunAfter(kWorkSweepInterval, [this] { UpdateSession(); });
+}
+
 // ---- Descriptors ----
 
 void CrashRecorder::Store(const Descriptor& descriptor, bool is_new) {

@@ -257,7 +257,9 @@ class Mount final : public MountedFileSystem {
     return Synced(OkStatus());
   }
   LostFiles TakeLosses(uint32_t uid, InodeId inode) override {
-    return session_.losses().TakeBelow(uid, inode);
+    LostFiles lost = session_.losses().TakeBelow(uid, inode);
+    if (lost.count > 0) recorder_.UpdateSessionAfterReply();
+    return lost;
   }
   LostFiles PeekLosses(uint32_t uid, InodeId inode) override {
     return session_.losses().PeekBelow(uid, inode);
