@@ -18,6 +18,12 @@ constexpr int64_t kClockMarginNanoseconds = 2'000'000'000;
 constexpr char kReserveName[] = "reserve";
 constexpr off_t kReserveBytes = 256 << 10;
 
+// Each kind of sync reports a loss once, and SyncTree() stops at the first that does.
+void TakeEarlierLosses(const Node& directory) {
+  if (!SyncTree(directory).ok() && IsOnCairn(directory))
+    (void)SyncAtOrBelow(directory.ProcPath()).ok();
+}
+
 }  // namespace
 
 Result<StateDirectory> StateDirectory::Lock(const Node& root, const std::string& name) {
@@ -110,7 +116,7 @@ Result<std::unique_ptr<Checkpoints>> Checkpoints::Begin(const Node& root,
     if (end == INT64_MAX) end = now + kClockMarginNanoseconds;
   }
   // A loss from before this run is reported only once. Its files are among the unsynced ones.
-  if (text) (void)SyncTree(root).ok();
+  if (text) TakeEarlierLosses(root);
   checkpoints->earlier_unsynced_ = progress.unsynced;
   checkpoints->began_ = now;
   progress.unsynced.emplace_back(now - kClockMarginNanoseconds, INT64_MAX);

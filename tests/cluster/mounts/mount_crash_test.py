@@ -194,6 +194,8 @@ def a_loss_is_named_and_halts_only_the_users_that_it_concerns():
         assert wait_until(lambda: lost_paths(c), 30, "the event") == {"/copy"}
         assert re.search(r"WRITES_LOST.*\(/copy\)", c.cairn("health").stdout)
         assert not is_locked(c.mounts[1] / "lock")
+        events = c.cairn("events").stdout
+        assert "SESSION_SHUT_OUT" in events and "/log" not in events, events
 
         crash(c)
         assert as_user(ADA, 'touch "$0/a"', c.mount).returncode == 1
@@ -268,6 +270,22 @@ def the_next_writer_gets_the_error_unless_the_file_is_emptied_or_accepted():
         assert run(*append, c.mount / "appended", check=False).returncode != 0
         listed = cairn("sync", "--list-incomplete", c.mount).stdout
         assert listed.split() == [str(c.mount / "appended")], listed
+
+
+def a_copy_that_is_repeated_after_a_crash_succeeds():
+    with cluster(meta=1, chunkservers=1, copies=1, mounts=2) as c:
+        tree, target = c.root / "tree", c.mount / "copy"
+        tree.mkdir()
+        for number in range(200):
+            (tree / str(number)).write_bytes(os.urandom(50_000 if number % 2 else 50))
+        command = [binaries() / "cairn", "copy", tree, target, "--limit", "1M"]
+        with subprocess.Popen(command, stderr=subprocess.DEVNULL) as copy:
+            wait_until(lambda: len(list(target.glob("*"))) > 40, 60, "some files")
+            crash(c)
+            copy.wait(60)
+        cairn("resume", c.mount)
+        cairn("copy", tree, target)
+        run("diff", "-r", tree, c.mounts[1] / "copy")
 
 
 def a_loss_has_its_new_path_and_outlasts_an_ignored_close():
@@ -975,6 +993,7 @@ if __name__ == "__main__":
     main(without_uncommitted_work_programs_see_only_a_pause,
          a_loss_is_named_and_halts_only_the_users_that_it_concerns,
          a_loss_has_its_new_path_and_outlasts_an_ignored_close,
+         a_copy_that_is_repeated_after_a_crash_succeeds,
          the_next_writer_gets_the_error_unless_the_file_is_emptied_or_accepted,
          an_intact_upload_arrives_and_an_unfinished_job_fails,
          the_event_has_the_path_that_another_mount_gave_the_file,
