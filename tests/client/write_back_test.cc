@@ -324,7 +324,8 @@ TEST_F(WriteBackTest, AHandleThatEmptiesAFileGetsOnlyTheErrorsOfItsOwnTime) {
   ExpectCode(mount_->Fsync(first), ErrorCode::kNoSpace);
   Close(first);
   Close(second);
-  EXPECT_EQ(ValueOf(mount_->SyncAtOrBelow(who_, inode_, kPatience)).count, 0U);
+  ASSERT_TRUE(SyncAll().ok());
+  EXPECT_FALSE(cluster_.metadata().Inode(inode_).attributes().is_incomplete());
 }
 
 TEST_F(WriteBackTest, TheFilesOfAnInterruptedJobAreSyncedAtOnce) {
