@@ -32,6 +32,7 @@ class Faults:
                  keeps_moving: bool = False) -> None:
         self._cluster, self._report = cluster, report
         self._keeps_moving = keeps_moving
+        self._has_changed_pool = False
         self._random = random.Random(f"{seed} faults")
         self._layouts = itertools.cycle([("--code", "4+2", "--after", "5s"),
                                          ("--code", "off", "--copies", "2"), ("--copies", "3")])
@@ -96,8 +97,15 @@ class Faults:
         for place, disk in enumerate(self._random.sample(disks, len(disks))):
             cluster.admin("disk", "set", disk, "--class", "ssd" if place < 3 else "hdd")
         for change in (("--class", "ssd"), ("--class", "any", "--copies", 4),
-                       ("--copies", 3, "--less-safe")):
-            cluster.admin("pool", "set", *change, "--wait", "--timeout", 600)
+                       ("--class", "any", "--copies", 3, "--less-safe")):
+            result = cluster.admin("pool", "set", *change, "--wait", "--timeout", 600, check=False)
+            # Later in a run, the trash has filled the disks, and only the return must fit.
+            may_be_refused = self._has_changed_pool and "--less-safe" not in change
+            if may_be_refused and "disks have space for" in result.stderr:
+                self._report.log(f"  {result.stderr.strip()}")
+            else:
+                assert result.returncode == 0, result
+        self._has_changed_pool = True
         for disk in disks:
             cluster.admin("disk", "set", disk, "--class", "hdd")
 
