@@ -34,7 +34,8 @@ class CrashRecorder {
   // Another handle may now stand for the file, or an error may have been reported through it.
   void UpdateDescriptor(const OpenFilePtr& file);
   void UpdateSession();
-  // A call that a crash interrupts is repeated, and must then report the same losses.
+  // Does so after a short delay, in which the caller replies. A call that a crash interrupts is
+  // repeated, and must then report the same losses.
   void UpdateSessionAfterReply();
   // The next process must not take this change for another mount's.
   void OnAttributesChanged(uint32_t user, InodeId inode);
