@@ -65,15 +65,29 @@ def is_keeper(pid):
         return False
 
 
+def parent_and_start_of(pid):
+    """Runs no `ps`: a child would close the test's open files, which writes their pages back."""
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_bytes().rsplit(b")", 1)[1].split()
+    return int(fields[1]), int(fields[19])
+
+
 def worker_of(pid):
     """The newest child of a keeper. Any other process stands for itself."""
-    workers = run("pgrep", "-n", "-P", pid, check=False).stdout if is_keeper(pid) else ""
-    return int(workers or pid)
+    children = [(0, int(pid))]
+    for process in pathlib.Path("/proc").glob("[0-9]*") if is_keeper(pid) else ():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            parent, started = parent_and_start_of(process.name)
+            if parent == int(pid):
+                children.append((started, int(process.name)))
+    return max(children)[1]
 
 
 def with_keeper(pid):
     """The process, preceded by its keeper if it has one."""
-    parent = int(run("ps", "-o", "ppid=", "-p", pid, check=False).stdout or 0)
+    try:
+        parent, _ = parent_and_start_of(pid)
+    except (FileNotFoundError, ProcessLookupError):
+        return [pid]
     return [parent, pid] if is_keeper(parent) else [pid]
 
 
