@@ -149,8 +149,9 @@ class CommandWatch {
   // Returns a cause if all processes must be killed now.
   std::optional<EndCause> Wait() {
     if (command_.timeout && command_.timeout->Passed()) return EndCause::kTimedOut;
+    const bool was_overdue = confirmed_.Passed();  // A pause may also begin after the next line.
     AllowForPause();
-    if (confirmed_.Passed()) return EndCause::kUnconfirmed;
+    if (was_overdue && confirmed_.Passed()) return EndCause::kUnconfirmed;
     // The time of poll(2) stands still while the host is suspended, and that of a deadline runs on.
     const Duration wait = std::min(
         {kLockCheckInterval, confirmed_.Left(), command_.timeout.value_or(confirmed_).Left()});
@@ -176,7 +177,7 @@ class CommandWatch {
   const int orders_;
   const int children_;
   Deadline confirmed_ = command_.confirmed;
-  std::chrono::steady_clock::time_point last_wait_ = std::chrono::steady_clock::now();
+  std::chrono::steady_clock::time_point last_wait_ = command_.created;
   bool is_stopping_ = false;
 };
 

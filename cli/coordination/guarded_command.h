@@ -54,6 +54,8 @@ struct GuardedCommand {
   int inherited = -1;          // This one stays open in the command.
   // The lock is known to be held until then, and each good answer of `is_held` moves that on.
   Deadline confirmed = Deadline::After(kLongestUnconfirmedLock);
+  // A pause may begin before the guard first runs, so its length counts from here.
+  std::chrono::steady_clock::time_point created = std::chrono::steady_clock::now();
   std::optional<Deadline> timeout{};
   // Another thread calls it each second. An error counts as no answer.
   std::function<Result<bool>()> is_held{};

@@ -32,7 +32,24 @@ def a_suspended_command_keeps_its_lock():
         for target in targets:
             os.kill(target, signal.SIGCONT)
         for job in jobs:
-            assert job.communicate(timeout=60) == ("", "") and job.returncode == 0
+            output = job.communicate(timeout=60)
+            assert output == ("", "") and job.returncode == 0, (output, job.returncode)
+
+
+def a_command_that_is_suspended_as_it_starts_keeps_its_lock():
+    """Only the guard calls setpgid, just after it has started the command."""
+    with shared_host() as c:
+        script = ("exec strace -f -o /dev/null -e trace=setpgid -e inject=setpgid:signal=STOP "
+                  "cairn lock run lock -- sh -c 'echo $PPID; cat; sleep 2'")
+        with started_as(c, ADA, script) as job:
+            guard = int(job.stdout.readline())
+            os.killpg(job.pid, signal.SIGSTOP)
+            time.sleep(LONGEST_UNCONFIRMED_SECONDS + 3)
+            os.killpg(job.pid, signal.SIGCONT)
+            wait_until(lambda: os.getpgid(guard) == guard, 30, "the guard to leave the group")
+            os.kill(guard, signal.SIGCONT)
+            output = job.communicate(timeout=60)
+            assert output == ("", "") and job.returncode == 0, (output, job.returncode)
 
 
 def an_idle_python_worker_outlasts_an_outage():
@@ -66,5 +83,7 @@ def an_interrupted_job_holds_up_no_other_user():
 
 
 if __name__ == "__main__":
-    main(a_suspended_command_keeps_its_lock, an_idle_python_worker_outlasts_an_outage,
+    main(a_suspended_command_keeps_its_lock,
+         a_command_that_is_suspended_as_it_starts_keeps_its_lock,
+         an_idle_python_worker_outlasts_an_outage,
          an_interrupted_job_holds_up_no_other_user)
