@@ -167,6 +167,20 @@ Result<bool> HasSameRange(const Node& source, const Node& target, Range range,
   return true;
 }
 
+Result<bool> HasSameRangeOrZeros(const Node& source, const Node& target, Range range) {
+  const auto is_same_or_zero = [](char wanted, char present) {
+    return present == wanted || present == 0;
+  };
+  for (uint64_t at = range.begin; at < range.end; at += kTransferBytes) {
+    const std::span<char> wanted = ThreadBuffer(0, range.end - at);
+    const std::span<char> present = ThreadBuffer(1, range.end - at);
+    RETURN_IF_ERROR(ReadAll(source, at, wanted, kSourceFailure));
+    RETURN_IF_ERROR(ReadAll(target, at, present, "cannot read the target"));
+    if (!std::ranges::equal(wanted, present, is_same_or_zero)) return false;
+  }
+  return true;
+}
+
 Result<bool> HasSameBytes(const Node& source, const Node& target, const OnRange& on_range) {
   const uint64_t size = SizeOf(source.status);
   if (SizeOf(target.status) != size) return false;

@@ -29,6 +29,8 @@ Result<bool> HasSameBytes(const Node& source, const Node& target, const OnRange&
 // The same for a range that both files have. It may read from the page cache.
 Result<bool> HasSameRange(const Node& source, const Node& target, Range range,
                           const OnRange& on_range);
+// Also accepts zeros in the target, which are what a lost write leaves.
+Result<bool> HasSameRangeOrZeros(const Node& source, const Node& target, Range range);
 
 // Takes one file in two Cairn snapshots, and returns ranges outside of which they are equal once
 // the older one has the size of the newer one. It reads no data.

@@ -1,6 +1,7 @@
 #include "cli/mirror/foreign_files.h"
 
 #include <fcntl.h>
+#include <sys/xattr.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -10,6 +11,7 @@
 #include "cli/copy/file_data.h"
 #include "cli/copy/walk.h"
 #include "cli/mirror/change_plan.h"
+#include "common/mount_request.h"
 
 namespace cairn::mirroring {
 namespace {
@@ -105,10 +107,12 @@ bool IsPartialCopy(const Suspect& file, const std::vector<Node>& sources, const 
   const Result<Node> copy = OpenFileBelow(present, file.path);
   if (!copy) return copy.error().code() == ErrorCode::kIoError;  // Its writes were lost.
   const Result<Node> older = OpenFileBelow(published, file.published_path);
+  const bool has_lost_writes = ::fgetxattr(copy->get(), kIncompleteAttribute, nullptr, 0) >= 0;
   return std::ranges::any_of(sources, [&](const Node& root) {
     const Result<Node> original = OpenFileBelow(root, file.path);
     return original && copy->status.st_size <= original->status.st_size &&
-           HasOnlyWritesFrom(*original, older ? &*older : nullptr, *copy).value_or(false);
+           HasOnlyWritesFrom(*original, older ? &*older : nullptr, *copy, has_lost_writes)
+               .value_or(false);
   });
 }
 
@@ -159,14 +163,17 @@ Result<std::vector<std::string>> FindForeignFiles(const CairnDirectory& source,
   return foreign;
 }
 
-Result<bool> HasOnlyWritesFrom(const Node& source, const Node* older, const Node& newer) {
+Result<bool> HasOnlyWritesFrom(const Node& source, const Node* older, const Node& newer,
+                               bool accepts_zeros) {
   copying::ByteRanges written = copying::ByteRanges().Complement(copying::SizeOf(newer.status));
   // A small file has no layers.
   if (older != nullptr) written = copying::FindChangedRanges(*older, newer).value_or(written);
   for (const Node* file : {&source, &newer}) ::posix_fadvise(file->get(), 0, 0, POSIX_FADV_RANDOM);
   const auto go_on = [](copying::Range, uint64_t) { return OkStatus(); };
   for (const auto& [begin, end] : written.ranges()) {
-    ASSIGN_OR_RETURN(const bool is_same, copying::HasSameRange(source, newer, {begin, end}, go_on));
+    ASSIGN_OR_RETURN(const bool is_same,
+                     accepts_zeros ? copying::HasSameRangeOrZeros(source, newer, {begin, end})
+                                   : copying::HasSameRange(source, newer, {begin, end}, go_on));
     if (!is_same) return false;
   }
   return true;

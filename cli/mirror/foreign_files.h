@@ -26,7 +26,8 @@ Result<std::vector<std::string>> FindForeignFiles(const CairnDirectory& source,
 
 // Takes the same file in two snapshots of the target, and returns whether all blocks that were
 // written in between equal the source's. `older` may be null.
-Result<bool> HasOnlyWritesFrom(const Node& source, const Node* older, const Node& newer);
+Result<bool> HasOnlyWritesFrom(const Node& source, const Node* older, const Node& newer,
+                               bool accepts_zeros = false);
 Result<Node> OpenFileBelow(const Node& root, const std::string& path);
 
 }  // namespace cairn::mirroring

@@ -562,6 +562,27 @@ def a_file_that_has_lost_writes_does_not_block_the_failover():
         cairn("sync", mirror.target)
 
 
+def a_copy_with_lost_writes_is_kept_only_for_the_work_of_others():
+    with host_beside_servers() as (c, point, cut_power):
+        plain, edited = mirrors = [Mirror(point / name, point / f"{name}-copy")
+                                   for name in ("plain", "edited")]
+        for mirror in mirrors:
+            (mirror.source / "old").write_text("text")
+            mirror.run()
+            interrupt_a_pass(mirror)
+        overwrite(edited.target / "slow", 2 * MIB, b"work")
+        cairn("sync", point)
+        for mirror in mirrors:
+            overwrite(mirror.target / "slow", MIB, (mirror.source / "slow").read_bytes()[MIB:-MIB])
+        cut_power()
+        for mirror in mirrors:
+            assert "slow" in cairn("sync", "--list-incomplete", mirror.target, check=False).stdout
+            mirror.run()
+            assert_equal(mirror.source, mirror.target)
+        assert not other_snapshots_of(plain.target)
+        assert (kept_before("pass", edited.target) / "slow").read_bytes()[2 * MIB:][:4] == b"work"
+
+
 def a_rollback_repairs_a_plain_target():
     with cluster(**SMALL) as c:
         mirror = Mirror(c.mount / "data", c.root / "plain")
@@ -674,6 +695,7 @@ if __name__ == "__main__":
          a_user_learns_that_roots_target_is_incomplete, a_copy_above_a_target_leaves_it_alone,
          a_second_promotion_protects_the_copy_after_an_abandoned_failback,
          a_file_that_has_lost_writes_does_not_block_the_failover,
+         a_copy_with_lost_writes_is_kept_only_for_the_work_of_others,
          a_rollback_repairs_a_plain_target, a_lagging_mount_runs_no_backup_command,
          a_quota_that_stops_a_promotion_costs_no_snapshot,
          the_way_back_needs_a_promoted_source_and_a_mounted_site,
