@@ -243,7 +243,7 @@ def parts_are_spread_again_after_a_disk_has_changed_its_host():
         for host in (2, 3):
             c.start("chunk", host)
         c.wait_for_disks()
-        c.wait_healthy()
+        c.wait_healthy(300)  # Hundreds of groups move, and a disk takes only a few per heartbeat.
         coded, = (each for each in answer(c, "layout", "status")["pools"] if "code" in each["pool"])
         assert coded["tolerance"]["hosts"] == 1
         assert_digests(digests)
