@@ -80,9 +80,12 @@ bool FileCensus::Step() {
   v1::SearchFilesRequest request;
   {
     absl::MutexLock lock(&mu_);
-    if (running_ && running_->question->term != term) running_.reset();
     if (!running_) return false;
     question = running_->question;
+    if (question->term != term) {
+      running_.reset();
+      return false;
+    }
     *request.mutable_search() = running_->progress;
   }
   const auto page =
