@@ -14,7 +14,7 @@ from test_runner.suite import SETTING_PREFIXES, Suite
 # Any other script than a .py file that looks for its own folder may read anything in the checkout.
 FINDS_ITS_FOLDER = re.compile(rb"__file__|dirname|BASH_SOURCE|\$\{0%")
 SHIPPED_PROGRAM = re.compile(r"cairn(-\w+)?")
-SCHEDULING_PROPERTIES = {"COST", "LABELS", "PROCESSORS"}
+SCHEDULING_PROPERTIES = {"COST", "LABELS", "PROCESSORS", "RESOURCE_LOCK"}
 
 
 class Inputs:

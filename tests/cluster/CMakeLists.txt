@@ -307,6 +307,8 @@ set_tests_properties(cluster_fence cluster_monitoring cluster_smoke PROPERTIES C
 
 # Each of these may install the npm packages.
 set_tests_properties(cluster_dashboard cluster_files_at_risk PROPERTIES RESOURCE_LOCK npm)
+# The soak runs at a higher priority, and beside it even the fast links measure as slow.
+set_tests_properties(cluster_slow_link PROPERTIES RESOURCE_LOCK soak)
 
 # Benchmarks at small sizes. They fail if a call fails or a byte is wrong, and check no time.
 set(bench ${PROJECT_SOURCE_DIR}/bench)
