@@ -43,7 +43,9 @@ bool IsFamilyStopped() {
   const auto is_stopped = [](pid_t process) {
     const std::string stat = ReadProcFile(ProcPathOf(process) + "/stat");
     const std::string state = stat.substr(stat.rfind(')') + 1, 2);
-    return state == " T" || state == " Z";
+    if (state != " D") return state == " T" || state == " Z";
+    // It takes the signal only when its wait ends, which in vfork needs its stopped child.
+    return MaskHasSignal(process, "ShdPnd", SIGSTOP) || MaskHasSignal(process, "ShdPnd", SIGTSTP);
   };
   return is_stopped(::getppid()) && std::ranges::all_of(ListOwnDescendants(), is_stopped);
 }

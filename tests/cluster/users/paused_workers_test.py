@@ -52,6 +52,24 @@ def a_command_that_is_suspended_as_it_starts_keeps_its_lock():
             assert output == ("", "") and job.returncode == 0, (output, job.returncode)
 
 
+def a_command_that_is_suspended_while_it_spawns_keeps_its_lock():
+    """The parent of vfork cannot stop until its child, which waits for the FIFO, runs a program."""
+    spawn = ('import os; print(os.getpid(), flush=True); os.waitpid(os.posix_spawn("/bin/true", '
+             '["true"], {}, file_actions=[(os.POSIX_SPAWN_OPEN, 0, "fifo", os.O_RDONLY, 0)]), 0)')
+    with shared_host() as c:
+        script = f"mkfifo fifo; exec cairn lock run lock -- python3 -c '{spawn}'"
+        with started_as(c, ADA, script) as job:
+            parent = int(job.stdout.readline())
+            wait_until(lambda: len(family_of(parent)) == 2, 30, "the child to start")
+            os.killpg(job.pid, signal.SIGSTOP)
+            time.sleep(LONGEST_UNCONFIRMED_SECONDS + 3)
+            os.killpg(job.pid, signal.SIGCONT)
+            fifo = os.open(c.mount / "fifo", os.O_RDWR)
+            output = job.communicate(timeout=60)
+            os.close(fifo)
+            assert output == ("", "") and job.returncode == 0, (output, job.returncode)
+
+
 def an_idle_python_worker_outlasts_an_outage():
     with shared_host() as c, extra_mount(c, "timeout=2s") as (point, _):
         script_as(c, ADA, "cairn queue create q; cairn queue put q --name first x")
@@ -85,5 +103,6 @@ def an_interrupted_job_holds_up_no_other_user():
 if __name__ == "__main__":
     main(a_suspended_command_keeps_its_lock,
          a_command_that_is_suspended_as_it_starts_keeps_its_lock,
+         a_command_that_is_suspended_while_it_spawns_keeps_its_lock,
          an_idle_python_worker_outlasts_an_outage,
          an_interrupted_job_holds_up_no_other_user)
