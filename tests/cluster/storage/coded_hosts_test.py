@@ -242,6 +242,10 @@ def parts_are_spread_again_after_a_disk_has_changed_its_host():
         c.slots ^= {(3, 1), (2, 2)}
         for host in (2, 3):
             c.start("chunk", host)
+        # After so short a stop, the leader may still list all disks as they were.
+        wait_until(lambda: sum(disk["host"] == "127.0.0.12"
+                               for disk in c.status()["chunkservers"]) == 3,
+                   60, "the disk to join on its new host")
         c.wait_for_disks()
         c.wait_healthy(300)  # Hundreds of groups move, and a disk takes only a few per heartbeat.
         coded, = (each for each in answer(c, "layout", "status")["pools"] if "code" in each["pool"])
