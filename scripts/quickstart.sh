@@ -15,7 +15,7 @@ mount_point=$directory/mnt
 echo "== 1 of 4: installing missing packages"
 scripts/install_packages.sh --runtime
 
-echo "== 2 of 4: building the four programs; on two cores the first build takes about six minutes"
+echo "== 2 of 4: building the four programs; on two cores the first build takes about ten minutes"
 cmake --preset release >/dev/null
 cmake --build --preset release --target programs
 
