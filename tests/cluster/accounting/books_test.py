@@ -17,7 +17,11 @@ USER = 54321
 
 
 def cairn(*words, **options):
-    return run(CAIRN, *words, check=False, errors="surrogateescape", **options)
+    with open(CAIRN, "rb") as program:  # A user may not reach the build directory.
+        if "user" in options:
+            options.update(executable=f"/proc/self/fd/{program.fileno()}",
+                           pass_fds=[program.fileno()])
+        return run(CAIRN, *words, check=False, errors="surrogateescape", **options)
 
 
 def changes(path, *words):
