@@ -59,12 +59,28 @@ bool IsAlwaysRepeated(uint32_t opcode) {
          opcode == FUSE_RELEASEDIR || opcode == FUSE_FLUSH;
 }
 
-void NoteInterrupted(std::string_view message, bool is_unanswered, v1::InterruptedWork& work) {
+// A write is recorded before its reply, with the generation of its file. Counted as interrupted,
+// it would also mark a file that another mount has rewritten since.
+bool HasRecordedWrites(const v1::CrashState& state, uint64_t handle) {
+  const auto& descriptors = state.descriptors();
+  const auto descriptor = std::ranges::find(descriptors, handle, &v1::RecordedDescriptor::handle);
+  if (descriptor == descriptors.end()) return false;
+  return std::ranges::any_of(state.writes(), [&](const v1::RecordedWrites& writes) {
+    return writes.inode() == descriptor->saved().inode() &&
+           writes.state() == v1::RecordedWrites::VOLATILE &&
+           std::ranges::count(writes.users(), descriptor->saved().opener().uid()) > 0;
+  });
+}
+
+void NoteInterrupted(const v1::CrashState& state, std::string_view message, bool is_unanswered,
+                     v1::InterruptedWork& work) {
   const uint32_t opcode = HeaderOf(message).opcode;
   const bool is_lock = opcode == FUSE_SETLK || opcode == FUSE_SETLKW;
   // The call of a killed caller goes on after it has been answered.
   if (IsChange(message) || (is_lock && !is_unanswered)) work.set_has_changes(true);
-  if (opcode == FUSE_WRITE) work.add_written_handles(CopyBody<fuse_write_in>(message).fh);
+  const uint64_t handle = CopyBody<fuse_write_in>(message).fh;
+  if (opcode == FUSE_WRITE && (is_unanswered || !HasRecordedWrites(state, handle)))
+    work.add_written_handles(handle);
   const auto lock = CopyBody<fuse_lk_in>(message);
   if (opcode == FUSE_SETLKW && lock.lk.type != F_UNLCK) work.add_lock_waits(lock.owner);
 }
@@ -86,7 +102,7 @@ CrashedMount SortRequests(v1::CrashState state, int signal,
   for (InheritedRequest& request : slots.requests) {
     const fuse_in_header header = HeaderOf(request.message);
     const bool is_awaited = is_unanswered(header.unique);
-    NoteInterrupted(request.message, is_awaited, crashed.work);
+    NoteInterrupted(state, request.message, is_awaited, crashed.work);
     if (!is_awaited) {
       slots.last_reply = SystemClock().Now();
       continue;

@@ -82,6 +82,26 @@ TEST_F(InterruptedRequestsTest, AWriteFailsAndCountsEvenIfItsCallerWasKilled) {
   EXPECT_THAT(crashed.work.written_handles(), ElementsAre(7));
 }
 
+TEST_F(InterruptedRequestsTest, AnAnsweredWriteIsLeftToTheRecordOfItsFile) {
+  v1::RecordedDescriptor descriptor;
+  descriptor.set_handle(7);
+  descriptor.mutable_saved()->set_inode(5);
+  records_->Put(v1::CrashState::kDescriptorsFieldNumber, 7, descriptor);
+  v1::RecordedWrites writes;
+  writes.set_inode(5);
+  writes.add_users(0);
+  records_->Put(v1::CrashState::kWritesFieldNumber, 5, writes);
+  fuse_write_in write{};
+  write.fh = 7;
+  Receive(2, FUSE_WRITE, write, 100);
+  EXPECT_THAT(Crash(/*answered=*/2).work.written_handles(), IsEmpty());
+  EXPECT_THAT(Crash().work.written_handles(), ElementsAre(7));
+
+  writes.set_state(v1::RecordedWrites::UNCOMMITTED);
+  records_->Put(v1::CrashState::kWritesFieldNumber, 5, writes);
+  EXPECT_THAT(Crash(/*answered=*/2).work.written_handles(), ElementsAre(7));
+}
+
 TEST_F(InterruptedRequestsTest, AnOpenIsAChangeOnlyIfItTruncates) {
   v1::RecordedDescriptor undelivered;
   undelivered.set_request(2);
