@@ -16,6 +16,15 @@ constexpr Duration kLoanLifetime = std::chrono::minutes(1);
 // The file system needs a moment to free the space of a removed file.
 constexpr Duration kRepaymentTime = std::chrono::seconds(1);
 
+// An answer is used no longer than the fastest disk needs to fill the space that it has shown.
+// Otherwise one writer could use up the space of folds and mapped pages between two answers.
+Duration LifetimeOfAnswer(uint64_t available_bytes) {
+  constexpr uint64_t kMaxBytesPerMicrosecond = 10'000;
+  constexpr uint64_t kMaxMicroseconds = 100'000;
+  return std::chrono::microseconds(
+      std::min(available_bytes / kMaxBytesPerMicrosecond, kMaxMicroseconds));
+}
+
 bool HasFewInodes(const DiskSpace& space) {
   return space.total_inodes > 0 &&
          space.available_inodes < InodeReserveOf(space.total_inodes) + kInodesUnseen;
@@ -73,7 +82,8 @@ OwnSpace::Room OwnSpace::Ask() {
   const BootTime now = clock_.Now();
   {
     absl::MutexLock lock(&mu_);
-    if (asked_ != BootTime{} && now - asked_ < kAskEvery) return room_;
+    if (asked_ != BootTime{} && now - asked_ < LifetimeOfAnswer(room_.available_bytes))
+      return room_;
     asked_ = now;
   }
   const Result<DiskSpace> space = store_.Space();

@@ -16,7 +16,6 @@ namespace cairn {
 // what this and other primaries may admit before the file system is asked again. Thread-safe.
 class OwnSpace {
  public:
-  static constexpr Duration kAskEvery = std::chrono::milliseconds(100);
   static constexpr uint64_t kAdmittedUnseen = 64u << 20;
 
   explicit OwnSpace(ChunkStore& store) : store_(store) {}

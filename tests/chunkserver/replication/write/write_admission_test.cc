@@ -68,6 +68,16 @@ TEST_F(WriteAdmissionTest, RuleS8AFullDiskRefusesNothingForGoodWhileTheTrashHasR
   EXPECT_EQ(WriteSecondBlock(cluster_), ErrorCode::kNoSpace);
 }
 
+TEST_F(WriteAdmissionTest, AWriterCannotOutrunTheFigureOfAnAlmostFullDisk) {
+  ServeByAll();
+  OwnSpace& space = cluster_.replication(kA).parts().disk.space();
+  const uint64_t full = AdmissionReserve(*cluster_.store(kA).Space()) + OwnSpace::kAdmittedUnseen;
+  cluster_.store(kA).SetAvailable(full + kBlockSize);
+  ASSERT_TRUE(Eventually([&] { return space.available_bytes() == kBlockSize; }));
+  cluster_.store(kA).SetAvailable(full);
+  EXPECT_EQ(cluster_.Write(kA, kChunk, 0, Block('x'), 1)->code(), ErrorCode::kNoSpace);
+}
+
 TEST(RuleC7Admission, AnOldReportOfAFullDiskIsCheckedBeforeItRefusesAWrite) {
   for (const bool freed : {true, false}) {
     ReplicationCluster cluster;
