@@ -15,6 +15,12 @@ namespace {
 constexpr Duration kLookEvery = std::chrono::milliseconds(200);
 // A chunkserver has a smaller reserve, so it accepts writes again before the metaserver does.
 constexpr Duration kDataDiskCountsAsFullFor = std::chrono::seconds(5);
+// The leader looks at the data disks once a second, and one that shares this disk fills with it.
+constexpr Duration kFullDataDiskIsSeenWithin = std::chrono::seconds(3);
+
+bool IsBelowReserve(const DiskSpace& space) {
+  return space.available_bytes < MetadataReserveOf(space.total_bytes);
+}
 
 bool StoresAcceptedWrites(const v1::Command& command) {
   if (command.has_commit_write()) return !TellsOnlyOfReading(command.commit_write());
@@ -40,6 +46,8 @@ DiskSpace DiskReserve::Space() {
   next_look_ = now + kLookEvery;
   const Result<DiskSpace> space = look_();
   if (space.has_value()) {
+    if (space_.total_bytes > 0 && !IsBelowReserve(space_) && IsBelowReserve(*space))
+      data_disk_full_until_ = std::max(data_disk_full_until_, now + kFullDataDiskIsSeenWithin);
     space_ = *space;
   } else {
     LOG_WARN("cannot determine free space on the metadata disk error={}", space.error());

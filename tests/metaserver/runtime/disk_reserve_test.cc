@@ -61,6 +61,18 @@ TEST(DiskReserveTest, NewNamesWaitWhileAFullDataDiskIsPurged) {
   EXPECT_THAT(reserve.Admit(Create()), StatusIs(ErrorCode::kNoSpace));
 }
 
+TEST(DiskReserveTest, NewNamesWaitUntilTheLeaderHasLookedAtTheDataDisks) {
+  DiskSpace space{.total_bytes = uint64_t{100} << 30, .available_bytes = uint64_t{1} << 30};
+  DiskReserve reserve([&space] { return space; });
+  reserve.SetExpectsDataSpace(true);
+  Status status = reserve.Admit(Create());
+  ASSERT_THAT(status, IsOk());
+  space.available_bytes = 100u << 20;
+  const Deadline deadline = Deadline::After(std::chrono::seconds(30));
+  while (status.ok() && !deadline.Passed()) status = reserve.Admit(Create());
+  EXPECT_THAT(status, StatusIs(ErrorCode::kBusy));
+}
+
 TEST(DiskReserveTest, AcceptedWritesAreStoredOrWait) {
   const v1::Command chunks =
       Make([](auto& command) { command.mutable_extend()->mutable_chunks(); });
