@@ -196,6 +196,9 @@ class Cluster:
                 file.truncate(mebibytes << 20)
             run("mkfs.ext4", "-q", "-m", 0, image)
             moved = place.rename(self.root / place.name)
+            # A chunkserver shrinks it too, but only after it has reported its space.
+            for ballast in moved.glob("reserve/ballast") if place.name.startswith("chunk") else ():
+                os.truncate(ballast, min(ballast.stat().st_size, (mebibytes << 20) // 40))
             place.mkdir()
             mount_image(image, place)
             self.loops.append(place)

@@ -182,7 +182,6 @@ def a_new_leader_keeps_the_threshold():
         c.stop("meta", 1)
         c.start("meta", 1)
         assert_large_files_stay(c, list("abcd"))
-        # The first figure is too low if it was read while the disk was still being prepared.
         fill(c.mount / "live", int(free_mebibytes(c.mount) * 0.875) - capacity // 5 * 4)
         wait_until(lambda: listed(c.mount) == list("bcd"), 60, "the purge at 85 %")
 

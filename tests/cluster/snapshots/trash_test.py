@@ -241,6 +241,7 @@ def other_data_on_a_disk_costs_the_trash_only_what_writes_need():
         take_all_but(c.loops[0], 10)
         assert_large_files_stay(c, ["big"])
         take_all_but(c.loops[0], 2)
+        wait_until(lambda: "FULL" in c.health_codes() or not listed(c.mount), 30, "a full disk")
         fill(c.mount / "needs the room", 16)
         assert not listed(c.mount)
 
