@@ -7,7 +7,8 @@ import subprocess
 from accounting.books_test import CAIRN, SMALL
 from harness import cluster, main, run, wait_until
 from snapshots.retained_space_test import stored_mib, write_at
-from snapshots.trash_test import MIB, assert_large_files_stay, fill, free_mebibytes, listed, trash
+from snapshots.trash_test import (MIB, assert_large_files_stay, fill, free_mebibytes, held, listed,
+                                  trash)
 from storage.near_full_test import filled_up
 
 THESIS = b"thesis\n" * 100_000
@@ -167,6 +168,8 @@ def a_file_and_its_clone_leave_the_trash_together():
             fill(c.mount / f"a/{number}", 4)
         run("sh", "-ec", f"{CAIRN} clone a b; for f in b/*; do echo edit >>$f; done; rm b/* a/*",
             cwd=c.mount)
+        # Shared chunks count as live files until the leader has found that only the trash has them.
+        wait_until(lambda: held(c)["stored_bytes"] >= 120 * MIB, 90, "the chunks to be counted")
         fill(c.mount / "new", int(capacity * 0.88) - 120)
         wait_until(lambda: len(listed(c.mount / "a")) < 30, 90, "the purge")
         assert len(listed(c.mount / "b")) >= 15
