@@ -3,7 +3,7 @@ import {copyFile, readFile} from 'node:fs/promises';
 import {build} from 'esbuild';
 
 const out = process.argv[2];
-const licenses = await Promise.all(['lit-html/LICENSE', 'marked/LICENSE.md', 'uplot/LICENSE'].map(
+const licenses = await Promise.all(['lit-html/LICENSE', 'marked/LICENSE', 'uplot/LICENSE'].map(
     async (name) => `${name}:\n${await readFile(`node_modules/${name}`, 'utf8')}`));
 
 await build({
