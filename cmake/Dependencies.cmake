@@ -26,8 +26,6 @@ find_package(nlohmann_json CONFIG QUIET)
 cairn_require(nlohmann_json_FOUND nlohmann-json3-dev)
 find_package(tomlplusplus CONFIG QUIET)
 cairn_require(tomlplusplus_FOUND libtomlplusplus-dev)
-find_package(tl-expected CONFIG QUIET)
-cairn_require(tl-expected_FOUND libexpected-dev)
 find_package(leveldb CONFIG QUIET)
 cairn_require(leveldb_FOUND libleveldb-dev)
 # The packaged target names -lsnappy, which libleveldb-dev does not depend on; the shared library links it already.

@@ -9,11 +9,10 @@ option(CAIRN_PRECOMPILED "Start every translation unit from one precompiled head
 function(cairn_precompiled_header name)
   add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/precompiled.cc)
   target_precompile_headers(${name} PRIVATE ${ARGN}
-    <algorithm> <atomic> <chrono> <deque> <filesystem> <functional> <list> <map> <optional> <set> <span> <thread> <variant>
-    <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/synchronization/mutex.h> <fmt/format.h>
-    <google/protobuf/descriptor.pb.h> <google/protobuf/generated_message_bases.h> <spdlog/spdlog.h> <tl/expected.hpp>)
-  target_link_libraries(${name} PRIVATE protobuf::libprotobuf absl::synchronization absl::flat_hash_map
-                        spdlog::spdlog tl::expected)
+    <algorithm> <atomic> <chrono> <deque> <expected> <filesystem> <functional> <list> <map> <optional> <set> <span> <thread>
+    <variant> <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/synchronization/mutex.h> <fmt/format.h>
+    <google/protobuf/descriptor.pb.h> <google/protobuf/generated_message_bases.h> <spdlog/spdlog.h>)
+  target_link_libraries(${name} PRIVATE protobuf::libprotobuf absl::synchronization absl::flat_hash_map spdlog::spdlog)
   if(CAIRN_UNITY)
     add_dependencies(${name} cairn_proto_sources)
     target_include_directories(${name} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/proto)

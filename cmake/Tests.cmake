@@ -8,7 +8,7 @@ add_custom_target(nightly_tests)
 # Test code takes longer to compile than to run. It is therefore not optimised, and clang compiles it if it is installed,
 # in half the time of g++. The libraries under test remain those of the shipped programs (decision 0024).
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT CAIRN_SANITIZE)
-  find_program(CAIRN_TEST_CLANG clang++-19 DOC "The clang for test code, or OFF for the compiler of the programs")
+  find_program(CAIRN_TEST_CLANG clang++-22 DOC "The clang for test code, or OFF for the compiler of the programs")
 endif()
 function(cairn_test_code name)
   target_compile_options(${name} PRIVATE -O0)
@@ -16,7 +16,7 @@ function(cairn_test_code name)
     get_target_property(options ${name} COMPILE_OPTIONS)
     list(REMOVE_ITEM options ${CAIRN_WARNINGS} ${CAIRN_GCC_HEAP} -fpch-preprocess)
     set_target_properties(${name} PROPERTIES
-      COMPILE_OPTIONS "${options};${CAIRN_CLANG_WARNINGS};-g0;-fpch-instantiate-templates"
+      COMPILE_OPTIONS "${options};${CAIRN_CLANG_OPTIONS};${CAIRN_CLANG_WARNINGS};-g0;-fpch-instantiate-templates"
       CXX_COMPILER_LAUNCHER "${CMAKE_CXX_COMPILER_LAUNCHER};--use;${CAIRN_TEST_CLANG}")
   endif()
   if(CAIRN_PRECOMPILED AND NOT name STREQUAL cairn_precompiled_tests)

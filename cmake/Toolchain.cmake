@@ -1,4 +1,39 @@
 # Compiler, linker and warnings. A missing accelerator only costs time, so none is required.
+
+# Every build uses the standard library of GCC. By itself, clang would take that of Debian's older g++.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(CAIRN_GCC ${CMAKE_CXX_COMPILER})
+else()
+  find_program(CAIRN_GCC NAMES g++-16 g++ REQUIRED DOC "The g++ whose standard library clang uses")
+endif()
+execute_process(COMMAND ${CAIRN_GCC} -dumpfullversion OUTPUT_VARIABLE gcc_version OUTPUT_STRIP_TRAILING_WHITESPACE
+                COMMAND_ERROR_IS_FATAL ANY)
+if(gcc_version VERSION_LESS 16)
+  message(FATAL_ERROR "Cairn needs GCC 16 or later, but ${CAIRN_GCC} is ${gcc_version}. "
+                      "Put a newer g++ on the PATH or in CXX, and remove ${CMAKE_BINARY_DIR}.")
+endif()
+# Sets VARIABLE to the real path of a file that comes with GCC.
+function(cairn_find_in_gcc variable name)
+  execute_process(COMMAND ${CAIRN_GCC} -print-file-name=${name} OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE
+                  COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH ${path} ${variable})
+  return(PROPAGATE ${variable})
+endfunction()
+cairn_find_in_gcc(libgcc libgcc.a)
+cmake_path(GET libgcc PARENT_PATH gcc_directory)
+# The system's libstdc++ may be older than this one, so the programs are installed with a copy (decision 0074).
+cairn_find_in_gcc(libstdcxx libstdc++.so.6)
+cmake_path(GET libstdcxx PARENT_PATH CMAKE_BUILD_RPATH)
+set(CMAKE_INSTALL_RPATH $ORIGIN/../lib/cairn)
+add_compile_options(-Wno-cpp)  # Debian's Abseil includes <ciso646>, which libstdc++ warns about.
+# clang 22 refuses the compile-time checks of format strings in fmt 10. g++ runs them.
+set(CAIRN_CLANG_OPTIONS --gcc-install-dir=${gcc_directory} -DFMT_CONSTEVAL=)
+file(WRITE ${CMAKE_BINARY_DIR}/clang_options "${CAIRN_CLANG_OPTIONS}\n")  # for scripts/lint.sh
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  add_compile_options(${CAIRN_CLANG_OPTIONS})
+  add_link_options(--gcc-install-dir=${gcc_directory})
+endif()
+
 set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/compile.sh)
 # Objects do not name the checkout: packages carry no such path, and checkouts share one cache.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
@@ -54,8 +89,7 @@ endif()
 # For our own code only; generated code is compiled without. A newer compiler may find more to warn of, so warnings stop
 # no build: the test `no_warnings` fails instead. The exception is a missing row in a table of RPCs or commands.
 # g++ is the judge of conversions and shadowed names, but only clang checks which lock guards what.
-# It would also report the deprecated calls inside libstdc++ 12.
-set(CAIRN_CLANG_WARNINGS -Wall -Wthread-safety -Werror=switch -Wno-deprecated-declarations)
+set(CAIRN_CLANG_WARNINGS -Wall -Wthread-safety -Werror=switch)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CAIRN_WARNINGS ${CAIRN_CLANG_WARNINGS})
 else()

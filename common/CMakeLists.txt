@@ -6,7 +6,7 @@ cairn_library(cairn_common
           file_presence.cc free_descriptors.cc leveldb_recovery.cc synced_mark_file.cc
           mount_id.cc ballast_files.cc disk_verdict.cc self_restart.cc shortage_watch.cc
           syslog_sink.cc retry.cc cancellation.cc sha256.cc calendar.cc units.cc
-  DEPS absl::synchronization absl::flat_hash_map absl::strings absl::time spdlog::spdlog tl::expected leveldb::leveldb
+  DEPS absl::synchronization absl::flat_hash_map absl::strings absl::time spdlog::spdlog leveldb::leveldb
        tomlplusplus::tomlplusplus PkgConfig::ISAL OpenSSL::Crypto Threads::Threads)
 # A simulator links its own time, waits and threads in place of these: each has to be an object of its own.
 set_source_files_properties(await.cc system_clock.cc thread.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

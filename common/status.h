@@ -6,9 +6,10 @@
 #include <fmt/format.h>
 
 #include <cstdint>
+#include <expected>
+#include <functional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 
 #include "common/format.h"
@@ -107,15 +108,23 @@ class [[nodiscard]] Status {
 inline Status OkStatus() { return Status(); }
 
 template <typename T>
-using Result = tl::expected<T, Status>;
+using Result = std::expected<T, Status>;
 
 // A Result from a code and a message: `return Fail(ErrorCode::kExists, "entry {}", name);`
 template <typename... Args>
-tl::unexpected<Status> Fail(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
-  return tl::unexpected<Status>(Status::Error(code, format, std::forward<Args>(args)...));
+std::unexpected<Status> Fail(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
+  return std::unexpected<Status>(Status::Error(code, format, std::forward<Args>(args)...));
 }
-inline tl::unexpected<Status> Fail(Status status) {
-  return tl::unexpected<Status>(std::move(status));
+inline std::unexpected<Status> Fail(Status status) {
+  return std::unexpected<Status>(std::move(status));
+}
+
+// Returns one member of a Result's value, or its error. transform() refuses such a reference.
+template <typename R, typename Member>
+auto MemberOf(R&& result, Member member) {
+  return std::forward<R>(result).transform([member]<typename T>(T&& value) {
+    return auto(std::invoke(member, std::forward<T>(value)));
+  });
 }
 
 namespace internal {
@@ -132,7 +141,7 @@ class StatusReturn {
   operator Status() && { return std::move(status_); }  // NOLINT(google-explicit-constructor)
   template <typename T>
   operator Result<T>() && {  // NOLINT(google-explicit-constructor)
-    return tl::unexpected<Status>(std::move(status_));
+    return std::unexpected<Status>(std::move(status_));
   }
 
  private:

@@ -187,11 +187,12 @@ void AnswerMountCall(fuse_req_t request, InodeId directory, const fuse_file_info
   const auto on_waiting = [&] {
     if (has_one_part) AllowRepeat(request);
   };
-  const CallOrigin origin{.inode = *inode,
-                          .may_change = calls->may_change && call.name[0] == '\0',
-                          .find_barriers = [&] { return covered().map(&CoveredInodes::barriers); },
-                          .find_hidden = [&] { return covered().map(&CoveredInodes::hidden); },
-                          .on_waiting = on_waiting};
+  const CallOrigin origin{
+      .inode = *inode,
+      .may_change = calls->may_change && call.name[0] == '\0',
+      .find_barriers = [&] { return MemberOf(covered(), &CoveredInodes::barriers); },
+      .find_hidden = [&] { return MemberOf(covered(), &CoveredInodes::hidden); },
+      .on_waiting = on_waiting};
   if (call.method == v1::FILES_CREATE_SNAPSHOT) {
     const Status synced =
         ScopesOf(request).BeforeSnapshot({KernelLink::CallingThread(), KernelLink::CallingUser()},

@@ -110,7 +110,7 @@ void MetaserverServices::AskLeaderForRevision(
     const std::function<void(const Result<uint64_t>&)>& done) {
   const auto finish = [done](const Result<RawReply>& reply) {
     if (!reply) return done(Fail(reply.error()));
-    done(reply->Parse<v1::FeedStatus>().map(&v1::FeedStatus::newest));
+    done(reply->Parse<v1::FeedStatus>().transform(&v1::FeedStatus::newest));
   };
   const std::shared_ptr<Channel> leader = ChannelToOtherLeader();
   if (leader == nullptr)

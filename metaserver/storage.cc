@@ -61,7 +61,7 @@ Status MetaserverStorage::OpenState(const MetaserverConfig& config, const Clock&
     return std::unique_ptr<ReplicatedLog>(std::move(node));
   };
   auto reserve = std::make_unique<DiskReserve>(
-      [this, path = config.directory] { return files().Space(path).map(WithInodesAsRoom); },
+      [this, path = config.directory] { return files().Space(path).transform(WithInodesAsRoom); },
       ballast_.get());
   reserve_ = reserve.get();
   auto home =

@@ -1,5 +1,5 @@
 # Runs during `cmake --install`, once for each component, with the variables that CMakeLists.txt sets.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 set(source ${CMAKE_CURRENT_LIST_DIR})
 get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE BASE_DIR "${CMAKE_CURRENT_BINARY_DIR}")
 string(REGEX REPLACE "/$" "" prefix "${prefix}")

@@ -22,7 +22,7 @@ build_targets() {
 
 # The older files keep their formatting.
 format() {
-  { scripts/new_files.sh '*.cc' && scripts/new_files.sh '*.h'; } | xargs -r clang-format-19 -i
+  { scripts/new_files.sh '*.cc' && scripts/new_files.sh '*.h'; } | xargs -r clang-format-22 -i
 }
 
 # Prints the test programs that hold a test whose Suite.Name contains $1.

@@ -7,25 +7,23 @@
 #   scripts/install_packages.sh --full     also what full and nightly take, with rclone
 set -euo pipefail
 
-runtime="g++ cmake ninja-build ccache mold pkgconf python3 dpkg-dev file fuse3 tzdata
+runtime="g++ ninja-build ccache mold pkgconf python3 dpkg-dev file fuse3 tzdata
   libfuse3-dev libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc
   libleveldb-dev libisal-dev libspdlog-dev libfmt-dev libcli11-dev libtomlplusplus-dev
-  libasio-dev libexpected-dev libabsl-dev libssl-dev libjemalloc-dev libsystemd-dev
+  libasio-dev libabsl-dev libssl-dev libjemalloc-dev libsystemd-dev
   libhttp-parser-dev zlib1g-dev prometheus-cpp-dev nlohmann-json3-dev"
 unit="libgtest-dev libgmock-dev"
-# Debian 12 and 13 both have these versions of LLVM. clang-tidy 22 takes a quarter of the time of
-# 19, but Debian 12 has it only in its security suite.
-ci="clang-19 clang-format-19 libclang-rt-19-dev llvm-19 clang-tidy-22|clang-tidy-19
+# Debian 12 has LLVM 22 in its security suite.
+ci="clang-22 clang-format-22 clang-tidy-22 libclang-rt-22-dev llvm-22
   flake8 mypy shellcheck python3-grpcio python3-protobuf
   python3-venv python3-setuptools python3-wheel
   acl attr e2fsprogs git iproute2 libcap2-bin make mount nftables openssl procps rsync
   sqlite3 strace ansible-core ansible-lint fish man-db mandoc zsh"
-# Node.js from elsewhere may bring its own npm, which Debian's would conflict with. Only the
-# builds of releases 0.1 and 0.2, for tests/compatibility, need libbenchmark-dev and cpp-httplib.
-full="dbench fio postgresql libbenchmark-dev libcpp-httplib-dev
+# Only the builds of earlier releases, for tests/compatibility, need the three libraries.
+full="dbench fio postgresql libbenchmark-dev libcpp-httplib-dev libexpected-dev
   apt-utils ca-certificates debootstrap lintian openssh-client systemd-container
   btrfs-progs xfsprogs restic borgbackup fpart python3-etcd3 etcd-server
-  chromium fonts-dejavu-core prometheus $(command -v npm >/dev/null || echo npm)"
+  chromium fonts-dejavu-core prometheus"
 # tests/old_kernel takes this kernel. Only Debian has it, and only for x86.
 if grep -qx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 ]; then
   full+=" user-mode-linux"
@@ -41,6 +39,22 @@ case "$*" in
     exit 2
     ;;
 esac
+
+# Debian's own versions of these tools are too old, so they cannot be installed here.
+require_version() {
+  local name=$1 wanted=$2 advice=$3 found
+  found=$("${@:4}" 2>/dev/null | grep -m 1 -oE '[0-9]+(\.[0-9]+)+' || true)
+  if ! dpkg --compare-versions "${found:-0}" ge "$wanted"; then
+    echo "Cairn needs $name $wanted or later, and found ${found:-none}: $advice" >&2
+    exit 1
+  fi
+}
+advice="put it on the PATH, or run scripts/install_toolchain.sh"
+require_version GCC 16 "$advice" "${CXX:-c++}" -dumpfullversion
+require_version CMake 4.4 "$advice" cmake --version
+if [ "$*" = --full ]; then
+  require_version Node.js 26 "the dashboard's tests use it and its npm" node --version
+fi
 
 # Two suites serve S3, for which Debian's rclone is too old. Debian 12 has no micromamba either.
 # Without it, only those fail.

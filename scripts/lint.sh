@@ -14,7 +14,6 @@ if [ "${1:-}" = --all-checks ]; then
   shift
 fi
 build=${1:-build/release}
-clang_tidy=$(command -v clang-tidy-22 || echo clang-tidy-19)
 
 mapfile -t sources < <(scripts/new_files.sh '*.cc')
 mapfile -t headers < <(scripts/new_files.sh '*.h')
@@ -64,20 +63,20 @@ make_batches() {
 # A batch that passed is remembered by a hash of all that clang-tidy reads, and is not read again.
 # On its standard error clang-tidy only tells how many faults of older files it left out.
 tidy_one() {
-  local batch=$1 flags passed
+  local batch=$1 flags options passed
   set -o pipefail
   read -ra flags < <(pkg-config --cflags fuse3 spdlog)
-  # clang 22 refuses the checks of format strings in fmt 10. The compilers run them.
-  flags+=(-DFMT_CONSTEVAL= -std=c++20 -I. -isystem "$build/proto" -DCAIRN_VERSION='"0"'
+  IFS=';' read -ra options <"$build/clang_options"
+  flags+=("${options[@]}" -std=c++23 -I. -isystem "$build/proto" -DCAIRN_VERSION='"0"'
     -Wno-everything -Werror=thread-safety)
   passed=$cache/$({
-    "$clang_tidy" --version
+    clang-tidy-22 --version
     echo "$skipped"
     cat .clang-tidy tests/.clang-tidy scripts/lint.sh scripts/older_files.txt
-    clang++-19 -E -frewrite-includes -P "${flags[@]}" "$batch"
+    clang++-22 -E -frewrite-includes -P "${flags[@]}" "$batch"
   } | sha256sum | cut -d ' ' -f 1) || return
   [ ! -e "$passed" ] || return 0
-  if ! "$clang_tidy" --quiet --checks="-bugprone-suspicious-include,$skipped" \
+  if ! clang-tidy-22 --quiet --checks="-bugprone-suspicious-include,$skipped" \
     --header-filter="/($ours)\$" "$batch" -- "${flags[@]}" 2>/dev/null; then
     echo "lint: clang-tidy failed on" \
       "$(cut -s -d '"' -f 2 "$batch" | xargs dirname | sort -u | xargs)"
@@ -89,7 +88,7 @@ export -f tidy_one
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/clang-tidy
 mkdir -p "$cache"
 ours=$(IFS='|'; echo "${sources[*]}|${headers[*]}")
-export build cache clang_tidy ours skipped
+export build cache ours skipped
 # clang-tidy is quicker with its heap in huge pages.
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 # The largest batches go first, so that all cores finish together.
@@ -103,7 +102,7 @@ tidy() {
     xargs -d '\n' -n 1 -P "$jobs" bash -c 'tidy_one "$1"' tidy_one
 }
 
-check clang-format clang-format-19 --dry-run --Werror "${sources[@]}" "${headers[@]}"
+check clang-format clang-format-22 --dry-run --Werror "${sources[@]}" "${headers[@]}"
 check clang-tidy tidy
 check shellcheck shellcheck --severity=warning "${scripts[@]}"
 check flake8 flake8 --max-line-length 100 "${python[@]}"

@@ -94,7 +94,7 @@ Result<v1::TransactRequest> LoadTransaction(const std::string& path) {
   if (!file.is_open()) return Fail(Status::FromErrno(errno, Printable(path)));
   return ReadAtMost(file.get(), kLongestTransactionText + 1)
       .and_then(ParseTransaction)
-      .map_error([&](const Status& error) {
+      .transform_error([&](const Status& error) {
         return Status(error.code(), Printable(path) + ": " + error.message());
       });
 }

@@ -123,7 +123,7 @@ Result<uint64_t> MirrorTarget::Publish(const std::string& name) const {
     RETURN_IF_ERROR(cairn_->RemoveSnapshot(name));
     snapshot = cairn_->CreateSnapshot(name);
   }
-  return snapshot.map(&v1::SnapshotInfo::id);
+  return snapshot.transform(&v1::SnapshotInfo::id);
 }
 
 Status MirrorTarget::Prune(const TargetState& state) const {

@@ -74,7 +74,7 @@ Result<PeekedPtr> PeekedTree::Find(InodeId inode) {
   if (cached != nullptr && cached->stamp.IsValid()) return cached;
   v1::PeekRequest request;
   request.set_inode(inode.value);
-  return Fetch(std::move(request)).map(&Answer::inode);
+  return MemberOf(Fetch(std::move(request)), &Answer::inode);
 }
 
 // Half of a bound is for the metaserver, and the rest for the caches of the mount and the kernel.

@@ -86,7 +86,7 @@ Result<std::string> UnleasedNames::ReadSymlink(InodeId inode) {
     return Fail(ErrorCode::kInvalidArgument, "inode {} is not a symbolic link", inode);
   }
   if (link->entry.symlink_target().empty()) {
-    ASSIGN_OR_RETURN(link, tree_.Fetch(PeekAs({}, inode)).map(&PeekedTree::Answer::inode));
+    ASSIGN_OR_RETURN(link, MemberOf(tree_.Fetch(PeekAs({}, inode)), &PeekedTree::Answer::inode));
   }
   return link->entry.symlink_target();
 }

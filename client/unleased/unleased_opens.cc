@@ -88,8 +88,8 @@ Result<PeekedPtr> UnleasedOpens::FindContents(const Identity& who, InodeId inode
     request.set_inode(inode.value);
     request.set_wants_contents(true);
     if (!deadline) deadline = Deadline::After(parts_.read.timeout);
-    ASSIGN_OR_RETURN(
-        found, parts_.tree.Fetch(std::move(request), *deadline).map(&PeekedTree::Answer::inode));
+    ASSIGN_OR_RETURN(found, MemberOf(parts_.tree.Fetch(std::move(request), *deadline),
+                                     &PeekedTree::Answer::inode));
   }
   if (!found->HasContents()) return Fail(ErrorCode::kAccessDenied, "inode {}", inode);
   if (IsChunkSize(found->entry.file().layout().chunk_size())) return found;
@@ -103,7 +103,8 @@ Result<MountedFileSystem::Opened> UnleasedOpens::Open(const Identity& who, Inode
   if (pin != nullptr && !contents && contents.error().code() == ErrorCode::kStaleHandle) {
     if (PeekedPtr last = pin->shared->AfterRemoval()) contents = std::move(last);
   }
-  ASSIGN_OR_RETURN(const PeekedPtr found, std::move(contents));
+  RETURN_IF_ERROR(contents);
+  const PeekedPtr& found = *contents;
   v1::InodeRecord record;
   *record.mutable_attributes() = found->entry.attributes();
   RETURN_IF_ERROR(CheckOpen(record, ToCaller(who), static_cast<uint32_t>(flags)));

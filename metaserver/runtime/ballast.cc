@@ -30,7 +30,7 @@ bool IsDiskFull(const DiskSpace& disk) {
 }  // namespace
 
 Duration Ballast::Tend() {
-  const Result<DiskSpace> disk = files_.Space(directory_).map(WithInodesAsRoom);
+  const Result<DiskSpace> disk = files_.Space(directory_).transform(WithInodesAsRoom);
   if (!disk || disk->total_bytes == 0) return kTendEvery;
   if (IsDiskFull(*disk)) {
     GiveUp(disk->available_bytes);
@@ -44,7 +44,7 @@ Duration Ballast::Tend() {
 }
 
 void Ballast::GiveWay() {
-  const Result<DiskSpace> disk = files_.Space(directory_).map(WithInodesAsRoom);
+  const Result<DiskSpace> disk = files_.Space(directory_).transform(WithInodesAsRoom);
   if (disk && IsDiskFull(*disk)) GiveUp(disk->available_bytes);
 }
 

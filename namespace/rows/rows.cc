@@ -57,7 +57,7 @@ Result<bool> HasRows(const ReadView& view, std::string_view prefix) {
 }
 
 Result<bool> IsEmptyDirectory(const ReadView& view, InodeId inode) {
-  return HasRows(view, schema::DentryPrefix(inode)).map(std::logical_not());
+  return HasRows(view, schema::DentryPrefix(inode)).transform(std::logical_not());
 }
 
 Result<v1::StateRecord> LoadState(const ReadView& view) {

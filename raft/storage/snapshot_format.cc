@@ -29,7 +29,7 @@ uint32_t Continue(Chain chain, uint32_t length, std::string_view contents) {
   return Crc32c(contents.data(), contents.size(), crc);
 }
 
-tl::unexpected<Status> Bad(std::string_view what) {
+std::unexpected<Status> Bad(std::string_view what) {
   return Fail(ErrorCode::kCorruption, "{}", what);
 }
 

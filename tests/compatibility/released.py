@@ -59,6 +59,7 @@ def build(commit, place):
     run("git", "-C", SOURCE, "archive", "-o", source / "source.tar", commit)
     run("tar", "-xf", "source.tar", cwd=source)
     run("cmake", "-S", source, "-B", source / "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
+        "-DCMAKE_CXX_COMPILER=/usr/bin/g++",  # Releases up to 0.3 were written for Debian's.
         "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w")  # A newer compiler's warnings must not stop it.
     run("ninja", "-C", source / "build", "-j", len(os.sched_getaffinity(0)), *PROGRAMS,
         timeout=3000)

@@ -16,7 +16,7 @@ function(cairn_with_coverage name)
   target_include_directories(${name} SYSTEM PRIVATE ${FUSE3_INCLUDE_DIRS})
   target_link_libraries(${name} PRIVATE
     cairn_proto absl::flat_hash_map absl::strings absl::synchronization leveldb::leveldb nlohmann_json::nlohmann_json
-    OpenSSL::SSL PkgConfig::ISAL PkgConfig::ZLIB spdlog::spdlog tl::expected tomlplusplus::tomlplusplus ${HTTP_PARSER_LIBRARY})
+    OpenSSL::SSL PkgConfig::ISAL PkgConfig::ZLIB spdlog::spdlog tomlplusplus::tomlplusplus ${HTTP_PARSER_LIBRARY})
   if(CAIRN_PRECOMPILED)
     target_precompile_headers(${name} REUSE_FROM cairn_precompiled_fuzz)
   endif()

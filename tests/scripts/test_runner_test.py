@@ -16,7 +16,7 @@ SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "scripts"
 # Each test leaves its name in the file "ran", and then runs actions/NAME, if there is one. Each
 # build runs actions/TARGET.
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(small NONE)
 enable_testing()
 set(act ${CMAKE_SOURCE_DIR}/build/act)

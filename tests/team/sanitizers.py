@@ -23,7 +23,7 @@ def report_into(directory: pathlib.Path) -> None:
     public = tempfile.mkdtemp()  # The users may have no access to the directory's parents.
     run("mount", "-n", "--bind", directory, public)
     common = f"log_path={public}/report:log_exe_name=1"
-    if symbolizer := shutil.which("llvm-symbolizer-19"):
+    if symbolizer := shutil.which("llvm-symbolizer-22"):
         common += f":external_symbolizer_path={symbolizer}"
     # A race is reported at the end, and must not change the exit code of a user's command.
     tsan = f"exitcode=0:suppressions={shutil.copy(SUPPRESSIONS, public)}"

@@ -80,9 +80,10 @@ void HandleCreateSnapshot(const HandlerParts& parts, const CreateSnapshotCall& c
   origin.set_uid(call.request().caller().uid());
   origin.set_is_restricted(IsRestrictedRoot(*parts.state.View(), call));
   origin.set_nonce(call.request().nonce());
-  parts.snapshots.taker().Take(
-      InodeId(call.request().inode()), std::move(origin),
-      [call](const Result<v1::SnapshotRow>& taken) { call.Finish(taken.map(DescribeSnapshot)); });
+  parts.snapshots.taker().Take(InodeId(call.request().inode()), std::move(origin),
+                               [call](const Result<v1::SnapshotRow>& taken) {
+                                 call.Finish(taken.transform(DescribeSnapshot));
+                               });
 }
 
 bool SupportsCalendar(const ReadView& view) {

@@ -45,7 +45,7 @@ Reaper::Reaper(ReplicatedState& state, MapCache& maps, ServerRegistry& registry,
       remover_(remover),
       clock_(tasks.clock()),
       task_(tasks.Add("reaper", {.retry = kRetryAfter, .after_batch = kGather}, [this] {
-        return RunOnce().map([this](size_t moved) { return PauseAfter(moved); });
+        return RunOnce().transform([this](size_t moved) { return PauseAfter(moved); });
       })) {}
 
 Duration Reaper::PauseAfter(size_t moved) const {

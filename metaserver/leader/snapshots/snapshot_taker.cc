@@ -178,9 +178,12 @@ WriteGate::Stage SnapshotTaker::StageUntilPassed() const {
 TaskLoop::Task SnapshotTaker::Recover() {
   const std::unique_ptr<ReadView> view = parts_.state.View();
   const auto unsettled = FindUnsettledSnapshots(*view, kMostRecoveredSnapshots);
-  if (!unsettled) LOG_ERROR("cannot load unfinished snapshots error={}", unsettled.error());
+  if (!unsettled) {
+    LOG_ERROR("cannot load unfinished snapshots error={}", unsettled.error());
+    return [] {};
+  }
   std::vector<AttemptPtr> found;
-  for (const v1::SnapshotRow& row : unsettled.value_or(std::vector<v1::SnapshotRow>())) {
+  for (const v1::SnapshotRow& row : *unsettled) {
     if (row.state() != v1::SnapshotRow::TAKING || parts_.eras == nullptr) continue;
     found.emplace_back(new Attempt{Term(), row})->quiet.pause = std::make_shared<WriteGate::Pause>(
         parts_.proposer.gate(), PauseScope{InodeId(row.directory())}, StageUntilPassed());

@@ -12,7 +12,7 @@ constexpr Duration kLeaderQueryTimeout = std::chrono::seconds(1);
 void FetchLeadersIndex(Channel& leader, const Freshness::Done& done) {
   const auto finish = [done](const Result<RawReply>& reply) {
     if (!reply) return done(Fail(reply.error()));
-    done(reply->Parse<v1::ConfirmResponse>().map(&v1::ConfirmResponse::index));
+    done(reply->Parse<v1::ConfirmResponse>().transform(&v1::ConfirmResponse::index));
   };
   leader.CallAsync(v1::METADATA_CONFIRM, v1::ConfirmRequest(), {},
                    Deadline::After(kLeaderQueryTimeout), finish);

@@ -60,7 +60,7 @@ void Transactor::Read(const PendingPtr& pending) {
     const Result<v1::Outcome> outcome = Try(*pending, footprint);
     std::vector<InodeId> unsettled = InodesReadFor(footprint);
     std::erase_if(unsettled, [&](InodeId inode) { return pending->settled.contains(inode); });
-    if (unsettled.empty()) return pending->done(outcome.map(&v1::Outcome::transacted));
+    if (unsettled.empty()) return pending->done(MemberOf(outcome, &v1::Outcome::transacted));
     if (!pending->is_wanted()) return pending->done(Fail(NoLongerWanted()));
     if (parts_.leases.DeferIfDelegated(SessionId(), unsettled, again)) return;
     for (const InodeId inode : unsettled) {
@@ -123,7 +123,7 @@ void Transactor::Propose(const PendingPtr& pending, const Footprint& footprint,
     for (const InodeId inode : victims) parts_.sessions.EndRemoval(inode);
     const bool is_busy = !outcome && outcome.error().code() == ErrorCode::kBusy;
     const bool tries_again = is_busy && ++pending->tries < kMostTransactionTries;
-    if (!tries_again) pending->done(outcome.map(&v1::Outcome::transacted));
+    if (!tries_again) pending->done(MemberOf(outcome, &v1::Outcome::transacted));
     EndTurn(victims);
     if (tries_again) Prepare(pending);
   };

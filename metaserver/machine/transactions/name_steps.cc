@@ -76,7 +76,7 @@ Result<InodeId> PutData(TransactionRun& run, const v1::Step& step, const PathPla
   const v1::Command command = run.NewCommand(/*makes_inode=*/true);
   ASSIGN_OR_RETURN(v1::InodeRecord parent,
                    LoadParentOfNew(txn, place.directory.value, place.name, run.caller())
-                       .map_error(AsSystemError));
+                       .transform_error(AsSystemError));
   ASSIGN_OR_RETURN(v1::InodeRecord file, NewInode(command, txn, parent, run.caller(),
                                                   S_IFREG | 0666, UmaskOfStep(run, step)));
   RETURN_IF_ERROR(AddFileMap(command, txn, parent, file));
@@ -157,7 +157,7 @@ Status RunGet(TransactionRun& run, const v1::Step& step, v1::StepResult& result)
   ASSIGN_OR_RETURN(const PathPlace place, run.Follow(step.path()));
   if (place.inode == InodeId()) return OkStatus();
   ASSIGN_OR_RETURN(const v1::InodeRecord inode,
-                   LoadInode(run.txn(), place.inode).map_error(AsSystemError));
+                   LoadInode(run.txn(), place.inode).transform_error(AsSystemError));
   result.set_inode(place.inode.value);
   if (IsSymlink(inode)) result.set_data(inode.symlink_target());
   if (IsRegularFile(inode)) AddSmallContents(inode, run.caller(), result);

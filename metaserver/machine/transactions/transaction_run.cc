@@ -69,7 +69,7 @@ Result<PathPlace> TransactionRun::FindExisting(std::string_view path) {
 Result<v1::InodeRecord> TransactionRun::FindDirectory(std::string_view path) {
   ASSIGN_OR_RETURN(const PathPlace place, FindExisting(path));
   Note(footprint_.directories, place.inode);
-  return LoadDirectory(txn_, place.inode).map_error(AsSystemError);
+  return LoadDirectory(txn_, place.inode).transform_error(AsSystemError);
 }
 
 v1::Command TransactionRun::NewCommand(bool makes_inode) {
@@ -88,7 +88,7 @@ Result<v1::Outcome> TransactionRun::Run(v1::Command command, InodeId victim) {
   for (const v1::TransactCommand::Victim& known : command_.transact().victims()) {
     if (known.inode() == victim.value) *command.mutable_holders() = known.holders();
   }
-  Result<v1::Outcome> outcome = RunDelegable(command, txn_).map_error(AsSystemError);
+  Result<v1::Outcome> outcome = RunDelegable(command, txn_).transform_error(AsSystemError);
   if (outcome) EndChange();
   return outcome;
 }

@@ -18,7 +18,7 @@ class MetadataSessionsTest : public ServiceTest {
 TEST_F(MetadataSessionsTest, ARenewedSessionLivesAndASilentOneEnds) {
   const uint64_t silent = OpenSession("silent");
   const uint64_t inode = Create("x", silent).attributes().inode();
-  Unlink("x", session_);
+  ASSERT_TRUE(Unlink("x", session_).has_value());
   RunFor(timing::kSessionLife / 2);
   EXPECT_FALSE(Renew(session_)->reclaim());
   RunFor(timing::kSessionLife / 2);
@@ -151,7 +151,7 @@ TEST_F(MetadataSessionsTest, RuleM8BeforeTheReclaimEverySessionMayHoldWhatIsUnli
 TEST_F(MetadataSessionsTest, ClosingASessionLetsGoOfAllItHeld) {
   const uint64_t inode = Create("x", session_).attributes().inode();
   const uint64_t other = OpenSession("other");
-  Unlink("x", other);
+  ASSERT_TRUE(Unlink("x", other).has_value());
   v1::CloseSessionRequest close;
   close.set_session(session_);
   EXPECT_TRUE(Ask<v1::CloseSessionResponse>(v1::METADATA_CLOSE_SESSION, close).has_value());

@@ -107,7 +107,7 @@ TEST_F(MetadataLeasesTest, AnExchangeTellsOfBothItMoved) {
 TEST_F(MetadataLeasesTest, ARenameRecallsTheInodeThatHasTheNameWhenItsTurnComes) {
   Create("x", b_);
   const uint64_t newer = Create("y", b_).attributes().inode();
-  LookupFor(a_, "absent");
+  ASSERT_TRUE(LookupFor(a_, "absent").has_value());
   const auto listen = Listen(a_);
   const auto rename = [&](const std::string& from, const std::string& to) {
     v1::RenameRequest request;
@@ -146,7 +146,7 @@ TEST_F(MetadataLeasesTest, AnUnlinkRecallsAFileThatIsCreatedJustAheadOfIt) {
 }
 
 TEST_F(MetadataLeasesTest, NamesAreRecalledWithTheirDirectory) {
-  LookupFor(b_, "x");
+  ASSERT_TRUE(LookupFor(b_, "x").has_value());
   const auto listen = Listen(b_);
   const auto create = Send(v1::METADATA_CREATE, CreateOf("x", a_));
   EXPECT_FALSE(create->answered());

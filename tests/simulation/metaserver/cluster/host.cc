@@ -106,7 +106,7 @@ void Host::AskLeader(const Freshness::Done& done) {
   world_.Spawn([this, done] {
     const auto reply = world_.Exchange(v1::METADATA_CONFIRM, "", Delivery::kUnreliable);
     world_.fibers().Start(domain_, [this, done, reply] {
-      done(ParseReply<v1::ConfirmResponse>(reply).map(&v1::ConfirmResponse::index));
+      done(ParseReply<v1::ConfirmResponse>(reply).transform(&v1::ConfirmResponse::index));
       --process_->active_calls;
     });
   });
