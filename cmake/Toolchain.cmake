@@ -24,7 +24,7 @@ cmake_path(GET libgcc PARENT_PATH gcc_directory)
 # The system's libstdc++ may be older than this one, so the programs are installed with a copy (decision 0074).
 cairn_find_in_gcc(libstdcxx libstdc++.so.6)
 cmake_path(GET libstdcxx PARENT_PATH CMAKE_BUILD_RPATH)
-set(CMAKE_INSTALL_RPATH $ORIGIN/../lib/cairn)
+set(CMAKE_INSTALL_RPATH $ORIGIN/../lib/cairn/gcc)
 add_compile_options(-Wno-cpp)  # Debian's Abseil includes <ciso646>, which libstdc++ warns about.
 # clang 22 refuses the compile-time checks of format strings in fmt 10. g++ runs them.
 set(CAIRN_CLANG_OPTIONS --gcc-install-dir=${gcc_directory} -DFMT_CONSTEVAL=)
@@ -38,9 +38,9 @@ set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/compile.sh)
 # Objects do not name the checkout: packages carry no such path, and checkouts share one cache.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
-# One compiler takes up to 2 GiB, so a machine with many cores and little memory runs fewer of them.
+# One compiler takes up to 2.5 GiB, so a machine with many cores and little memory runs fewer of them.
 cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
-math(EXPR compilers "(${memory_mib} + 1024) / 2048")
+math(EXPR compilers "(${memory_mib} + 1024) / 2560")
 if(compilers LESS 1)
   set(compilers 1)
 endif()

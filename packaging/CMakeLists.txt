@@ -9,9 +9,10 @@ set(CAIRN_PACKAGE_MAINTAINER "Cairn project <packages@cairn.invalid>" CACHE STRI
 install(TARGETS cairn RUNTIME DESTINATION bin COMPONENT tools)
 install(TARGETS cairn-metaserver cairn-chunkserver RUNTIME DESTINATION bin COMPONENT server)
 install(TARGETS cairn-fuse RUNTIME DESTINATION bin COMPONENT client)
+# One level higher, CPack would take them for public libraries and have dpkg run ldconfig.
 foreach(library libgcc_s.so.1 libstdc++.so.6)
   cairn_find_in_gcc(path ${library})
-  install(FILES ${path} DESTINATION lib/cairn RENAME ${library} COMPONENT tools)
+  install(FILES ${path} DESTINATION lib/cairn/gcc RENAME ${library} COMPONENT tools)
 endforeach()
 install(FILES systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME cairn.conf COMPONENT server)
 install(FILES systemd/tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME cairn.conf COMPONENT server)

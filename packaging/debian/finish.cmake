@@ -31,7 +31,7 @@ foreach(part ${CPACK_COMPONENTS_ALL})
     cmake_path(RELATIVE_PATH program BASE_DIRECTORY /usr/sbin)
     file(CREATE_LINK "${program}" "${helper}" SYMBOLIC)
   endforeach()
-  file(GLOB programs "${root}/usr/bin/*" "${root}/usr/lib/cairn/*")
+  file(GLOB programs "${root}/usr/bin/*" "${root}/usr/lib/cairn/gcc/*")
   if(programs)
     execute_process(COMMAND "${CPACK_CAIRN_STRIP}" --remove-section=.comment --remove-section=.note ${programs}
                     COMMAND_ERROR_IS_FATAL ANY)

@@ -19,7 +19,7 @@ def the_installed_programs_run_a_cluster():
         assert (PREFIX / "bin/cairn-chunkserver").samefile(f"/proc/{c.pid('chunk1')}/exe")
         with open(f"/proc/{c.pid('chunk1')}/maps") as maps:
             libraries = set(re.findall(r"/.*/libstdc\+\+.*", maps.read()))
-        assert libraries == {f"{PREFIX}/lib/cairn/libstdc++.so.6"}, libraries
+        assert libraries == {f"{PREFIX}/lib/cairn/gcc/libstdc++.so.6"}, libraries
         version = run(PREFIX / "bin/cairn", "version").stdout.split()[1]
         assert c.status()["version"] == version
         data = os.urandom(1 << 20)
