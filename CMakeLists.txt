@@ -1,5 +1,6 @@
 cmake_minimum_required(VERSION 4.4)
-project(cairn VERSION 0.4.0 LANGUAGES C CXX)
+# With C first, CMake would prefer the C++ compiler beside `cc` to the one on the PATH.
+project(cairn VERSION 0.4.0 LANGUAGES CXX C)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
