@@ -81,6 +81,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ then collects no garbage below 800 MB, which saves 5 % of the time of a small target.
   set(CAIRN_GCC_HEAP --param=ggc-min-heapsize=400000)
   add_compile_options(${CAIRN_GCC_HEAP})
+  add_link_options(-fno-link-libatomic)  # Debian 13's mold cannot parse its linker script, and nothing needs it.
 else()
   # CMake would pass the header's path behind -Xclang, where ccache takes each checkout for another.
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -include <PCH_HEADER>)
