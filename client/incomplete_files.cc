@@ -93,7 +93,7 @@ Status IncompleteFiles::StoreMarkOfCommit(LossLog::PendingMark pending, Deadline
   const bool has_its_time =
       !commit.has_modify_time() || FromTime(now.modify_time()) == FromTime(commit.modify_time());
   if (now.size() >= commit.end() && has_its_time) return OkStatus();
-  *pending.mark.mutable_modify_time() = now.modify_time();
+  *pending.mark.mutable_change_time() = now.change_time();
   return StoreMark(pending, deadline);
 }
 

@@ -57,9 +57,9 @@ void LossLog::OnMarkAnswered(const PendingMark& pending, bool is_stored) {
   if (listed == pending_marks_.end() || listed->second.loss != pending.loss) return;
   pending_marks_.erase(listed);
   const auto loss = losses_.find(pending.loss);
-  // A mark with a time may have been ignored although the file was only touched.
+  // A mark with a time may have been ignored, and the reply does not say so.
   if (loss != losses_.end())
-    loss->second.is_marked = is_stored && !pending.mark.has_modify_time() && !pending.commit;
+    loss->second.is_marked = is_stored && !pending.mark.has_change_time() && !pending.commit;
 }
 
 void LossLog::RecordChanges(const std::vector<InodeId>& inodes,

@@ -89,7 +89,7 @@ void FileWriter::LogLoss(LossCause cause, const Status& error) {
   mark.set_generation(contents_.map().generation());
   mark.set_token(tokens().For(TokenUse::kWrite));
   if (contents_.committed_chunks().empty())
-    *mark.mutable_modify_time() = contents_.attributes().modify_time();
+    *mark.mutable_change_time() = contents_.attributes().change_time();
   losses().RecordWrite(id(), cause, error, mark,
                        {contents_.attributes().uid(), tokens().Writer().uid()});
 }

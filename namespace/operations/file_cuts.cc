@@ -120,7 +120,7 @@ Status TruncateFile(const v1::Command& command, const v1::Caller& caller, uint64
   if (size_bytes == 0) attributes.clear_is_incomplete();
   if (size_bytes == 0 && txn.state().cluster_version() >= kSharedHostsClusterVersion) {
     inode.set_emptied_generation(inode.file().generation() + 1);
-    inode.set_emptied_seconds(command.time().seconds());
+    *inode.mutable_emptied_time() = command.time();
   }
   if (!IsRoot(caller)) attributes.set_mode(WithoutSetId(attributes, caller));
   RETURN_IF_ERROR(DropCapability(inode, txn));

@@ -118,9 +118,8 @@ void SetTimes(const v1::SetAttributesRequest& request, const v1::Time& now,
 
 bool IsRewrittenSince(const v1::LossMark& loss, const v1::InodeRecord& inode) {
   if (WasEmptiedSince(inode, loss.generation())) return true;
-  const v1::Time& time = inode.attributes().modify_time();
-  return loss.has_modify_time() && WasEmptiedIn(inode, loss.generation()) &&
-         (IsLater(time, loss.modify_time()) || IsLater(loss.modify_time(), time));
+  return loss.has_change_time() && WasEmptiedIn(inode, loss.generation()) &&
+         IsLater(inode.emptied_time(), loss.change_time());
 }
 
 Status SetIncomplete(const v1::Command& command, v1::InodeRecord& inode, MetadataTransaction& txn) {

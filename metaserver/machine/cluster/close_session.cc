@@ -67,8 +67,8 @@ Status MarkUnfinishedOutputs(SessionId session, std::vector<InodeId> written,
       continue;
     v1::Attributes& file = *inode->mutable_attributes();
     const v1::Time& begun = file.size() == 0 ? file.change_time() : file.birth_time();
-    if (file.links() == 0 || std::max(begun.seconds(), inode->emptied_seconds()) < *locked_since)
-      continue;
+    const int64_t newest = std::max(begun.seconds(), inode->emptied_time().seconds());
+    if (file.links() == 0 || newest < *locked_since) continue;
     file.set_is_incomplete(true);
     txn.StoreInode(*inode);
   }

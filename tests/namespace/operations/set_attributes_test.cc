@@ -19,14 +19,26 @@ class SetAttributesTest : public NamespaceTest {
     }
     return command;
   }
-  bool MarkIncomplete(uint64_t generation, uint32_t uid = 0) {
+  bool MarkIncomplete(const v1::LossMark& mark, uint32_t uid = 0) {
     v1::Command command;
     v1::SetAttributesRequest& request = *command.mutable_set_attributes();
     request.set_inode(fs_.Resolve("/x").value);
     *request.mutable_caller() = User(uid, uid);
-    request.mutable_mark_incomplete()->set_generation(generation);
+    *request.mutable_mark_incomplete() = mark;
     fs_.Run(command);
     return fs_.Stat("/x").is_incomplete();
+  }
+  bool MarkIncomplete(uint64_t generation, uint32_t uid = 0) {
+    v1::LossMark mark;
+    mark.set_generation(generation);
+    return MarkIncomplete(mark, uid);
+  }
+  // Returns the mark of a mount that loses its writes to the small file now.
+  v1::LossMark LossOfSmallFile() {
+    v1::LossMark mark;
+    mark.set_generation(fs_.Inode("/x").file().generation());
+    *mark.mutable_change_time() = fs_.Stat("/x").change_time();
+    return mark;
   }
 };
 CAIRN_OVER_BOTH_STORES(SetAttributesTest);
@@ -51,6 +63,18 @@ TEST_P(SetAttributesTest, AFileThatWasRewrittenSinceTheLossIsNotMarked) {
   fs_.Commit("/x", 9000, {{0, 1}}, fs_.Inode("/x").file().generation());
   EXPECT_FALSE(MarkIncomplete(generation));
   EXPECT_TRUE(MarkIncomplete(fs_.Inode("/x").file().generation()));
+}
+
+TEST_P(SetAttributesTest, ASmallFileIsRewrittenOnlyByATruncationAfterTheLoss) {
+  fs_.MakeFile("/x");
+  fs_.Chown("/x", 7, 7);
+  const v1::LossMark before_truncation = LossOfSmallFile();
+  fs_.Truncate("/x", 0);
+  const v1::LossMark after_truncation = LossOfSmallFile();
+  ASSERT_EQ(after_truncation.generation(), before_truncation.generation());
+  ASSERT_EQ(fs_.Run(Times("/x", /*now=*/true)), Code::kOk);
+  EXPECT_FALSE(MarkIncomplete(before_truncation));
+  EXPECT_TRUE(MarkIncomplete(after_truncation));
 }
 
 TEST_P(SetAttributesTest, NoFileIsMarkedBeforeClusterVersion4) {
