@@ -115,12 +115,14 @@ def only_a_rewrite_keeps_a_file_that_has_lost_writes_from_its_mark():
           contextlib.closing(Program(c.mount)) as writer):
         others = {"synced": "true", "appended": "echo more >>$0", "touched": "touch $0",
                   "rewritten": "echo new >$0"}
-        names = [f"{size}-{change}" for size in (9, 99999) for change in others]
+        names = [f"{size}-{change}" for size in (0, 9, 99999) for change in others]
         for name in names:
             writer.do(f"(file := at('{name}', os.O_WRONLY | os.O_CREAT | os.O_APPEND))",
                       f"os.write(file, b'.' * {name.split('-')[0]})", "os.fsync(file)",
                       "[(os.write(file, b'synced'), os.fsync(file)) for _ in range(3)]",
                       "globals().setdefault('files', []).append(file)")
+            if name.startswith("0-"):  # A truncation before the loss is no rewrite.
+                writer.do("os.ftruncate(file, 0)", "os.fsync(file)")
         c.pause("chunk", 1)
         writer.do("[os.write(file, b'lost' * 9999) for file in files]")
         with asleep(c):
