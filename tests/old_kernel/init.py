@@ -13,6 +13,9 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 SIOCSIFFLAGS = 0x8914
 IFF_UP = 1
 RB_POWER_OFF = 0x4321FEDC
+# Each follows those that it needs. The network's are for the hosts of tests/team.
+MODULES = ("fs/fuse/fuse", "drivers/block/loop", "drivers/net/veth", "net/llc/llc", "net/802/stp",
+           "lib/crc-ccitt", "net/ipv6/ipv6", "net/bridge/bridge", "net/sched/sch_tbf")
 
 
 def run(*words):
@@ -34,8 +37,8 @@ def prepare():
                         ("tmpfs", "/dev/shm")):
         run("mount", "-t", kind, kind, place)
     os.symlink("/proc/self/fd", "/dev/fd")
-    load_module("fs/fuse/fuse.ko")
-    load_module("drivers/block/loop.ko")
+    for module in MODULES:
+        load_module(f"{module}.ko")
     os.chmod("/dev/fuse", 0o666)
     run("mount", "-t", "fusectl", "fusectl", "/sys/fs/fuse/connections")
     run("mkfs.ext4", "-q", "-E", "nodiscard,lazy_journal_init=1", "/dev/ubda")

@@ -36,6 +36,13 @@ def mount(*words):
     subprocess.run(["mount", "--no-mtab", *map(str, words)], check=True)
 
 
+def runtime_of(programs):
+    """Returns the folder of GCC's libstdc++, which may lie outside the system's."""
+    libraries = subprocess.run(["ldd", programs / "cairn"], capture_output=True, text=True,
+                               check=True).stdout
+    return pathlib.Path(os.path.abspath(re.search(r"(/\S+)/libstdc\+\+", libraries)[1]))
+
+
 def make_root(root, programs, commands):
     """The host's kernel keeps all of it read-only, whatever the guest mounts."""
     root.mkdir()
@@ -48,6 +55,9 @@ def make_root(root, programs, commands):
             (root / path.name).symlink_to(os.readlink(path))
         elif path.exists():
             shared[path.name] = path
+    runtime = runtime_of(programs)
+    if not any(runtime.is_relative_to(path) for path in SYSTEM):
+        shared[runtime.relative_to("/")] = runtime
     for name, path in shared.items():
         (root / name).mkdir(parents=True)
         mount("--bind", "-o", "ro", path, root / name)
