@@ -216,7 +216,9 @@ def a_damaged_disk_is_no_source():
             c.kill("chunk", each)
         damage(c, number, c.root / "image")
         c.start("chunk", number)
-        await_item(c, "CHUNKSERVER_DOWN")
+        # Their leases end at different times.
+        wait_until(lambda: [item["code"] for item in c.health()].count("CHUNKSERVER_DOWN") == 2, 40,
+                   "both other chunkservers to be down")
         assert {"LOST", "DISK_DAMAGED"} <= c.health_codes(), c.health()
         for each in set(c.chunks) - {number}:
             c.start("chunk", each)
