@@ -1,5 +1,6 @@
 """What happens to the servers. Each fault ends by itself, and says which errors it explains."""
 
+import functools
 import itertools
 import os
 import random
@@ -19,6 +20,8 @@ from workload import DATA, HOME, PROJECTS, SCRATCH
 LOST_WRITES = r"Input/output error|I/O error|were lost|lost writes|aborted: .* lost power"
 # SQLite calls every failed fsync a "disk I/O error".
 NO_SPACE = r"No space left|disk .*is full|disk I/O error|purged"
+# A scrub ends with this if it has found nothing else.
+NOT_COMPARED = "servers: some replicas were not compared; scrub again when all are active\n"
 
 
 class Faults:
@@ -98,13 +101,7 @@ class Faults:
             cluster.admin("disk", "set", disk, "--class", "ssd" if place < 3 else "hdd")
         for change in (("--class", "ssd"), ("--class", "any", "--copies", 4),
                        ("--class", "any", "--copies", 3, "--less-safe")):
-            result = cluster.admin("pool", "set", *change, "--wait", "--timeout", 600, check=False)
-            # Later in a run, the trash has filled the disks, and only the return must fit.
-            may_be_refused = self._has_changed_pool and "--less-safe" not in change
-            if may_be_refused and "disks have space for" in result.stderr:
-                self._report.log(f"  {result.stderr.strip()}")
-            else:
-                assert result.returncode == 0, result
+            eventually(functools.partial(self._set_pool, *change), 600)
         self._has_changed_pool = True
         for disk in disks:
             cluster.admin("disk", "set", disk, "--class", "hdd")
@@ -153,6 +150,22 @@ class Faults:
         self._cluster.network.limit(host.name, SERVER_MBIT / 20)
         self._wait(10, 25)
         self._cluster.network.limit(host.name, SERVER_MBIT)
+
+    def _set_pool(self, *change: object) -> list[str]:
+        """Copies are dropped only after a complete scrub, which the balance can prevent."""
+        moves = self._cluster.count_moves()
+        result = self._cluster.admin("pool", "set", *change, "--wait", "--timeout", 600,
+                                     check=False)
+        if NOT_COMPARED in result.stderr and self._cluster.count_moves() > moves:
+            self._report.log("  placement groups have moved during the scrub")
+            return ["placement groups keep moving"]
+        # Later in a run, the trash has filled the disks, and only the return must fit.
+        may_be_refused = self._has_changed_pool and "--less-safe" not in change
+        if may_be_refused and "disks have space for" in result.stderr:
+            self._report.log(f"  {result.stderr.strip()}")
+        else:
+            assert result.returncode == 0, result
+        return []
 
     def _take_down(self, host: ServerHost, how: signal.Signals, least: int, most: int) -> None:
         for name in host.servers:
