@@ -10,9 +10,13 @@ class Experiment(Workload):
 
     def set_up(self):
         self.trees = {}
+        self.unfinished_on = None
 
     def step(self, number):
-        ben = self.shell(self.random.choice([WORKSTATION, LOGIN_NODE]))
+        # A mount reports lost writes to each directory above, until it removes the files itself.
+        chosen = self.random.choice([WORKSTATION, LOGIN_NODE])
+        self.unfinished_on = self.unfinished_on or chosen
+        ben = self.shell(self.unfinished_on)
         self.trees = {}
         self.generate_tree("model", 12, (KIB, 30 * KIB, 300 * KIB))
         original = ben.manifest("~/model")
@@ -32,6 +36,7 @@ class Experiment(Workload):
         self.trees["trial"] = ben.manifest("~/trial")
         ben(f"cairn snapshot restore model before-{number} --replace")
         self.trees["model"] = original
+        self.unfinished_on = None
 
     def verify(self):
         for tree, manifest in self.trees.items():
