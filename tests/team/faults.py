@@ -27,8 +27,9 @@ NOT_COMPARED = "servers: some replicas were not compared; scrub again when all a
 class Faults:
     """One fault at a time. Servers are started again within the timeout of the mounts."""
 
-    NAMES = ("restart", "power_cut", "full_disk", "replacement", "crash", "blackout", "partition",
-             "freeze", "slow_link", "long_outage", "pool_change", "relayout", "mount_upgrade",
+    # The first pool change needs space for a fourth copy, so it precedes the growth of the trash.
+    NAMES = ("restart", "power_cut", "pool_change", "full_disk", "replacement", "crash", "blackout",
+             "partition", "freeze", "slow_link", "long_outage", "relayout", "mount_upgrade",
              "mount_crash")
 
     def __init__(self, cluster: TeamCluster, report: Report, seed: int,
