@@ -36,12 +36,22 @@ def kill_leader(c, meanwhile=lambda: None):
     wait_whole(c)
 
 
-def evict(c, mount):
-    def sessions():
-        return [each["session"] for each in c.status()["sessions"]
-                if each["mount_point"] == str(mount)]
+def sessions_of(c, mount):
+    return [each["session"] for each in c.status()["sessions"] if each["mount_point"] == str(mount)]
 
-    for session in wait_until(sessions, 60, f"a session of {mount}"):
+
+def give_session(c, mount):
+    """An evicted mount opens a session only for new work, and its clients may have ended."""
+    def has_session():
+        with contextlib.suppress(OSError):
+            os.listdir(mount)
+        return sessions_of(c, mount)
+
+    wait_until(has_session, 60, f"a session of {mount}")
+
+
+def evict(c, mount):
+    for session in wait_until(lambda: sessions_of(c, mount), 60, f"a session of {mount}"):
         c.cairn("session", "evict", session)
 
 
@@ -71,6 +81,7 @@ def history_under_faults(c, mode, progress, end):
             if have_ended():
                 break
             number = chance.randint(1, 4)
+            give_session(c, c.mounts[number - 1])
             if fault == "leader kills":
                 kill_leader(c)
             elif fault == "evictions":
