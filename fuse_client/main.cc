@@ -339,9 +339,6 @@ auto UntilEndIsDue(const fuse::Crash& crash, const Call& call) {
 }
 
 Status Recover(CommandLine line, fuse::Crash crash) {
-  // A path that leads through the mount would block for ever, because nobody serves that yet.
-  constexpr unsigned kSecondsToReadSettings = 10;
-  ::alarm(kSecondsToReadSettings);
   RETURN_IF_ERROR(
       InitLogging({.name = "cairn-fuse", .syslog = line.foreground ? "" : kSyslogSocket}));
   ASSIGN_OR_RETURN(fuse::CrashedMount crashed,
@@ -353,6 +350,9 @@ Status Recover(CommandLine line, fuse::Crash crash) {
   takeover.saved.mutable_connection()->set_file_descriptor(crash.connection);
   takeover.saved.set_failure("it has crashed");
   line.follows_crash = true;
+  // A path that leads through the mount would block for ever, because nobody serves that yet.
+  constexpr unsigned kSecondsToReadSettings = 10;
+  ::alarm(kSecondsToReadSettings);
   ASSIGN_OR_RETURN(MountArguments arguments, PrepareTakeover(line));
   if (arguments.log.file.starts_with(line.launch.mount_point() + "/")) arguments.log.file.clear();
   const v1::RecordedCredentials& tls = crashed.state.credentials();
