@@ -89,7 +89,7 @@ def measure_on_new_cluster(builds: list[pathlib.Path], results: list[list[Figure
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=int, default=600, help="no cluster starts after this")
+    parser.add_argument("--seconds", type=int, default=600, help="the least duration")
     parser.add_argument("builds", nargs=2, type=pathlib.Path)
     arguments = parser.parse_args()
     builds = [build.resolve() for build in arguments.builds]
@@ -97,7 +97,10 @@ def main() -> None:
     end = time.monotonic() + arguments.seconds
     results: list[list[Figures]] = [[], []]
     while not results[0] or time.monotonic() < end:
+        # The mount that writes later gets the higher inode numbers, and the metaserver needs longer
+        # to list the highest directory. So the builds swap their places.
         measure_on_new_cluster(builds, results)
+        measure_on_new_cluster(builds[::-1], results[::-1])
     report(*results)
 
 
