@@ -131,7 +131,8 @@ void RevokeFileNames(fuse_req_t request);
 void ReplyStatus(fuse_req_t request, const Status& status);
 // REQUIRES: the entry is no directory.
 void ReplyEntry(fuse_req_t request, const Result<Entry>& entry);
-// Only a name that KernelNames tracks, or that needs no lease, may have a timeout.
+// Only a name that KernelNames tracks, or that needs no lease, may have a timeout. The attributes
+// of an inode that is new to the kernel get one only if the entry has `name_valid`.
 void ReplyEntry(fuse_req_t request, const DirectoryNodes::Lookup& lookup,
                 const Result<Entry>& entry, Duration name_timeout = {});
 // Returns how long the kernel may cache these attributes of the request's node.

@@ -136,7 +136,7 @@ void KernelLink::AwaitNewInode(InodeId inode) {
   const Deadline deadline = Deadline::After(KernelNames::kMaxTakeTime);
   while (created_.CancelOrIsPending(inode) && !deadline.Passed())
     std::this_thread::sleep_for(kPollInterval);
-  while (const std::optional<InodeId> directory = names_.FindUntakenListing(inode)) {
+  while (const std::optional<InodeId> directory = names_.FindUntakenGrant(inode)) {
     if (ForgetNodeAttributes(inode.value) || deadline.Passed()) return;
     std::this_thread::sleep_for(kPollInterval);
     names_.ObserveThreads(*directory);  // The kernel may have evicted the inode again.

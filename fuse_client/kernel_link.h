@@ -98,7 +98,7 @@ class KernelLink {
   void ForgetAttributes(InodeId inode) const;
   // Returns false if the kernel does not have the node.
   bool ForgetNodeAttributes(NodeId node) const;
-  // The kernel ignores the invalidation of an inode that a listing or a create has yet to give it.
+  // The kernel ignores the invalidation of an inode that a grant or a create has yet to give it.
   // This waits until it has that inode, for KernelNames::kMaxTakeTime at most (rule L3).
   void AwaitNewInode(InodeId inode);
   // Has the kernel write back and drop the file's pages. It waits for those that are locked.

@@ -150,21 +150,18 @@ std::optional<KernelNames::Ticket> KernelNames::BeginListedGrant(uint32_t thread
       name.directory, {.inode = child, .lease_left = NameTimeouts::kLong, .lookup_began = began});
   // A second grant would make the kernel drop the file's cached ACL.
   if (timeout == Duration::zero() || !FindLocked(name).empty()) return std::nullopt;
-  return Ticket{Add({.name = std::move(name),
-                     .child = child,
-                     .timeout = timeout,
-                     .thread = thread,
-                     .is_listed = true}),
-                timeout};
+  return Ticket{
+      Add({.name = std::move(name), .child = child, .timeout = timeout, .thread = thread}),
+      timeout};
 }
 
-std::optional<InodeId> KernelNames::FindUntakenListing(InodeId child) {
+std::optional<InodeId> KernelNames::FindUntakenGrant(InodeId file) {
   const absl::MutexLock lock(&mu_);
   Sweep(clock_.Now());
-  for (auto at = by_lease_.lower_bound({child.value, 0}); at != by_lease_.end(); ++at) {
+  for (auto at = by_lease_.lower_bound({file.value, 0}); at != by_lease_.end(); ++at) {
     const Grant& grant = grants_.at(at->second);
-    if (at->first != child.value || grant.child != child) break;  // No directory is listed.
-    if (grant.is_listed && grant.thread != 0) return grant.name.directory;
+    if (at->first != file.value || grant.child != file || grant.is_directory) break;
+    if (grant.thread != 0) return grant.name.directory;
   }
   return std::nullopt;
 }

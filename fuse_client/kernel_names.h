@@ -52,7 +52,6 @@ class KernelNames {
     uint32_t thread = 0;  // 0 once the reply is taken.
     BootTime ends{};      // Set when the reply is taken.
     bool is_revoked = false;
-    bool is_listed = false;  // The reply is a listing, and lets the kernel cache attributes too.
 
     // A long grant is covered by the child's lease as well as the directory's.
     bool is_long() const { return timeout > NameTimeouts::kShort; }
@@ -94,8 +93,8 @@ class KernelNames {
   // Does the same for each file of a listing, unless its name is granted already. EndGrant() takes
   // the first number. REQUIRES: OnRequest() was called for the listing.
   std::optional<Ticket> BeginListedGrant(uint32_t thread, Name name, InodeId child, BootTime began);
-  // Returns the directory of a listing with this inode that may not have been taken yet.
-  std::optional<InodeId> FindUntakenListing(InodeId child);
+  // Returns the directory of a grant for this file that may not have been taken yet.
+  std::optional<InodeId> FindUntakenGrant(InodeId file);
   // The reply is written. `granted` tells whether it had a timeout.
   void EndGrant(uint32_t thread, uint64_t number, bool granted);
   // A thread that sends a request and waits for it has taken its previous reply.

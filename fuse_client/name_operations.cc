@@ -1,6 +1,9 @@
 // Callbacks that make, find and remove names.
+#include <algorithm>
 #include <cstdio>
+#include <optional>
 #include <span>
+#include <string_view>
 
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
@@ -40,6 +43,18 @@ Result<Entry> LookupInRetry(fuse_req_t request, fuse_ino_t parent, const char* n
   return Fail(pin.error());
 }
 
+// The kernel may cache the attributes of a file that is new to it, if they are leased after its
+// name was granted. A later invalidation waits for that grant, as after a listing (rule L3).
+Entry ToGrantedEntry(fuse_req_t request, InodeId parent, std::string_view name, const Entry& found,
+                     Duration timeout) {
+  const InodeId inode(found.attributes.st_ino);
+  if (S_ISDIR(found.attributes.st_mode) || KernelLinkOf(request).KernelKnows(inode)) return found;
+  std::optional<Entry> leased = FileSystemOf(request).FindLeasedEntry(parent, name, inode);
+  if (!leased || leased->is_incomplete) return found;
+  leased->name_valid = leased->valid = std::min(timeout, leased->valid);
+  return *leased;
+}
+
 void ReplyWithGrant(fuse_req_t request, const DirectoryNodes::Lookup& lookup, InodeId parent,
                     const Entry& entry, BootTime began) {
   KernelNames& names = NamesOf(request);
@@ -52,7 +67,12 @@ void ReplyWithGrant(fuse_req_t request, const DirectoryNodes::Lookup& lookup, In
       !found.is_directory && (entry.is_incomplete || ScopesOf(request).has_retries());
   const bool granted =
       !jobs_need_lookups && FileSystemOf(request).IsNameLeased(parent, name, found.inode);
-  ReplyEntry(request, lookup, entry, granted ? ticket->timeout : Duration::zero());
+  if (granted) {
+    ReplyEntry(request, lookup, ToGrantedEntry(request, parent, name, entry, ticket->timeout),
+               ticket->timeout);
+  } else {
+    ReplyEntry(request, lookup, entry);
+  }
   names.EndGrant(lookup.thread, ticket->number, granted);
 }
 

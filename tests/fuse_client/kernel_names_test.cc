@@ -73,12 +73,22 @@ TEST_F(KernelNamesTest, RuleL3AListingsGrantsArePendingUntilItIsTaken) {
   ASSERT_TRUE(list("b", kChild).has_value());
   names_.Drop({first});
   names_.EndGrant(kThread, first, true);
-  EXPECT_EQ(names_.FindUntakenListing(kChild), kHome);
-  EXPECT_EQ(names_.FindUntakenListing(kHome), std::nullopt);
+  EXPECT_EQ(names_.FindUntakenGrant(kChild), kHome);
+  EXPECT_EQ(names_.FindUntakenGrant(kHome), std::nullopt);
   names_.OnRequest(kThread);
-  EXPECT_EQ(names_.FindUntakenListing(kChild), std::nullopt);
+  EXPECT_EQ(names_.FindUntakenGrant(kChild), std::nullopt);
   EXPECT_FALSE(list("b", kChild).has_value());
   ExpectNamesLast(kHome, kNameLife);
+}
+
+TEST_F(KernelNamesTest, RuleL3OnlyTheGrantOfAFileIsPendingUntilItsLookupIsTaken) {
+  ASSERT_TRUE(Begin(kHome).has_value());
+  EXPECT_EQ(names_.FindUntakenGrant(kChild), kHome);
+  names_.OnRequest(kThread);
+  EXPECT_EQ(names_.FindUntakenGrant(kChild), std::nullopt);
+  is_directory_ = true;
+  Grant(kElsewhere);
+  EXPECT_EQ(names_.FindUntakenGrant(kChild), std::nullopt);
 }
 
 TEST_F(KernelNamesTest, RuleL3ANameLastsFromTheNextRequestOfItsThread) {

@@ -3,6 +3,7 @@
 import concurrent.futures
 import errno
 import os
+import subprocess
 import threading
 
 from accounting.quota_test import refused
@@ -75,6 +76,45 @@ def a_change_during_the_first_listing_is_never_hidden():
             assert {(here / name).stat().st_mode & 0o777 for name in names} == {0o600}
 
 
+def a_cold_stat_needs_one_request():
+    with cluster(**SMALL) as c:
+        names = make_files(c.mount / "files", 500, 1)
+        place, requests = new_mount(c)
+        directory = os.open(cache(place / "files"), os.O_RDONLY)
+        before = requests()
+        sizes = [os.stat(name, dir_fd=directory).st_size for name in names]
+        used = requests() - before
+        os.close(directory)
+        print(f"{used:.0f} requests for 500 files")
+        assert sum(sizes) == 500 and used < 750
+
+
+def a_change_during_the_first_lookup_is_never_hidden():
+    """The recall may arrive before the kernel has created the inode. An O_PATH descriptor shows the
+    attributes of that lookup, although the recall has revoked its name."""
+    with cluster(mounts=2, **SMALL) as c, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        here, there = (mount / "files" for mount in c.mounts)
+        names = make_files(there, scaled(300, 20000, "CAIRN_LOOKUPS"), 0)
+        # With one CPU that is never idle, this thread takes its replies late.
+        cpu = {min(os.sched_getaffinity(0))}
+        pool.submit(os.sched_setaffinity, 0, cpu).result()
+        pool.submit(os.setpriority, os.PRIO_PROCESS, 0, 10).result()
+        start = threading.Barrier(2, timeout=60)
+        with subprocess.Popen(["sh", "-c", "while :; do :; done"]) as busy:
+            try:
+                os.sched_setaffinity(busy.pid, cpu)
+                for name in names:
+                    opening = pool.submit(
+                        lambda path: (start.wait(), os.open(path, os.O_PATH))[1], here / name)
+                    start.wait()
+                    (there / name).chmod(0o600)
+                    mode = os.fstat(opening.result()).st_mode
+                    os.close(opening.result())
+                    assert mode & 0o777 == 0o600, name
+            finally:
+                busy.kill()
+
+
 def files_are_read_ahead_in_live_and_frozen_trees():
     with cluster(**SMALL) as c:
         trees = {name: make_files(c.mount / name, 40, FILE_BYTES) for name in ("frozen", "live")}
@@ -113,4 +153,5 @@ def files_are_read_ahead_in_live_and_frozen_trees():
 if __name__ == "__main__":
     main(a_long_listing_needs_few_requests_and_shows_later_changes,
          a_change_during_the_first_listing_is_never_hidden,
+         a_cold_stat_needs_one_request, a_change_during_the_first_lookup_is_never_hidden,
          files_are_read_ahead_in_live_and_frozen_trees)
