@@ -56,11 +56,23 @@ def a_new_file_needs_no_request_for_its_attributes():
         place.mkdir()
         c.cairn("mount", place, "-o", f"metrics={port}")
         c.mounts.append(place)
-        (place / "own").mkdir()
-        for number in range(500):
-            os.close(os.open(place / f"own/{number}", os.O_WRONLY | os.O_CREAT))
-        getattrs = total(metrics(f"http://127.0.0.1:{port}"), REQUESTS + '{operation="getattr"}')
-        assert getattrs < 100, getattrs
+
+        def count_getattrs(directory, create):
+            def so_far():
+                return total(metrics(f"http://127.0.0.1:{port}"),
+                             REQUESTS + '{operation="getattr"}')
+            directory.mkdir()
+            before = so_far()
+            for number in range(500):
+                create(directory / str(number))
+            return so_far() - before
+
+        # Linux 6.1 asks for the directory's attributes after each change in it.
+        of_directory = count_getattrs(place / "nodes", os.mknod)
+        getattrs = count_getattrs(place / "own",
+                                  lambda path: os.close(os.open(path, os.O_WRONLY | os.O_CREAT)))
+        print(f"{getattrs:.0f} GETATTR for 500 creates, and {of_directory:.0f} for 500 mknod")
+        assert getattrs < of_directory + 100
 
 
 def a_repeated_stat_needs_no_request():
