@@ -69,10 +69,12 @@ bool StoresPlace(const v1::JoinRequest& request, const MapSnapshot& map) {
   return request.has_place() && map.cluster_version >= kFaultRecordsClusterVersion;
 }
 
-bool SaysTheSame(const v1::JoinRequest& request, const v1::ServerRecord& record) {
-  const ServerId chunkserver(request.chunkserver() != 0 ? request.chunkserver() : record.id());
-  return chunkserver == ChunkserverOf(record) && request.incarnation() == record.incarnation() &&
-         request.boot_id() == record.boot_id() &&
+// A running process keeps its number, even if the disk that gave it has been removed since.
+bool SaysTheSame(const v1::JoinRequest& request, const v1::ServerRecord& record,
+                 const MapSnapshot& map) {
+  const v1::ServerRecord* first = map.FindServer(ServerId(request.chunkserver()));
+  if (first != nullptr && ChunkserverOf(*first) != ChunkserverOf(record)) return false;
+  return request.incarnation() == record.incarnation() && request.boot_id() == record.boot_id() &&
          request.host() == record.host() && request.rack() == record.rack() &&
          request.frames().SerializeAsString() == record.frames().SerializeAsString();
 }
@@ -185,7 +187,7 @@ void Membership::Join(const v1::JoinRequest& request,
   }
   const bool renewal = request.renewal();
   const bool damaged = !permit->damage.empty();
-  if (*record != nullptr && SaysTheSame(request, **record) && permit->stamp_token == 0 &&
+  if (*record != nullptr && SaysTheSame(request, **record, **map) && permit->stamp_token == 0 &&
       !damaged) {
     return done(FinishJoin(known, renewal, false));
   }

@@ -49,6 +49,23 @@ TEST_F(MembershipTest, AnotherProcessOfADiskIsCommittedAndTheSameIsNot) {
   EXPECT_EQ(state_.proposals(), before);
 }
 
+// Its process's other disks do not join again, so a new number would split the chunkserver.
+TEST_F(MembershipTest, ADiskThatJoinsAgainWithoutARestartKeepsItsChunkserver) {
+  constexpr uint32_t kItself = 0;
+  constexpr uint32_t kRemovedDisk = 9;
+  Found(1);
+  ASSERT_THAT(Join(1), IsOk());
+  ASSERT_THAT(Join(2), IsOk());
+  v1::JoinRequest request = JoinRequestOf(2);
+  for (const uint32_t first_disk : {1u, kItself, kRemovedDisk}) {
+    request.set_chunkserver(first_disk);
+    ASSERT_THAT(JoinWith(request), IsOk());
+    EXPECT_EQ(Map()->FindServer(ServerId(2))->chunkserver(), 1u) << first_disk;
+  }
+  ASSERT_THAT(Restart(2), IsOk());
+  EXPECT_EQ(Map()->FindServer(ServerId(2))->chunkserver(), 2u);
+}
+
 TEST_F(MembershipTest, StrangersAreRefused) {
   Found(1);
   ASSERT_THAT(Join(1), IsOk());
