@@ -113,13 +113,6 @@ def running(script, *words):
             process.kill()
 
 
-def check_reader(errors):
-    """User-Mode Linux itself fails a request that has woken a thread of the killed process."""
-    is_guest = "User Mode Linux" in pathlib.Path("/proc/cpuinfo").read_text()
-    print(f"  errors of a reader: {errors}")
-    assert set(errors) <= ({"EIO"} if is_guest else set()), errors
-
-
 def without_uncommitted_work_programs_see_only_a_pause():
     with (cluster(meta=1, mounts=2) as c, program(c.mount) as first, program(c.mount) as waiter,
           program(c.mounts[1]) as other):
@@ -745,8 +738,7 @@ def kills_of_a_mount_that_only_reads_keep_its_lock():
                 time.sleep(random.uniform(0.2, 0.5))
                 crash(c)
                 assert is_locked(c.mounts[1] / "in/data")
-            check_reader(one())
-            check_reader(other())
+            assert one() == other() == []
         assert not lost_paths(c)
 
 
@@ -781,7 +773,7 @@ def every_write_is_there_once_or_its_file_is_named():
             time.sleep(random.uniform(0.2, 1))
             crash(c)
         reports = {name: end() for name, end in writers.items()}
-        check_reader(reader())
+        assert reader() == []
         cairn("resume", c.mount)
         cairn("sync", c.mount, check=False)
         named = set(re.findall(r'(?:lost writes|may be lost).* path="(.*?)"', log_of(c)))
