@@ -72,7 +72,7 @@ def a_new_file_needs_no_request_for_its_attributes():
         getattrs = count_getattrs(place / "own",
                                   lambda path: os.close(os.open(path, os.O_WRONLY | os.O_CREAT)))
         print(f"{getattrs:.0f} GETATTR for 500 creates, and {of_directory:.0f} for 500 mknod")
-        assert getattrs < of_directory + 100
+        assert getattrs < 100 + (of_directory if os.uname().release.startswith("6.1.") else 0)
 
 
 def a_repeated_stat_needs_no_request():

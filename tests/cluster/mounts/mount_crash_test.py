@@ -773,7 +773,7 @@ def every_write_is_there_once_or_its_file_is_named():
             time.sleep(random.uniform(0.2, 1))
             crash(c)
         reports = {name: end() for name, end in writers.items()}
-        assert reader() == []
+        read_errors = reader()
         cairn("resume", c.mount)
         cairn("sync", c.mount, check=False)
         named = set(re.findall(r'(?:lost writes|may be lost).* path="(.*?)"', log_of(c)))
@@ -791,6 +791,7 @@ def every_write_is_there_once_or_its_file_is_named():
                 files, short = files + 1, short + is_short
         print(f"  {files} files, {short} with a loss, {len(named)} named")
         assert named and lost_paths(c)
+        assert read_errors == [], read_errors
 
 
 def a_job_a_watch_and_a_frozen_file_carry_on():
