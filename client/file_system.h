@@ -133,6 +133,7 @@ struct Entry {
   // invalidate them earlier.
   Duration valid{};
   // Lookup sets this for a name that needs no lease. Nothing invalidates it, or the attributes.
+  // The FUSE client also sets it on a leased entry; there a recall does invalidate both.
   Duration name_valid{};
   bool is_frozen = false;      // The leader has said so of this directory.
   bool is_incomplete = false;  // The file has lost writes (decision 0062).
