@@ -12,8 +12,10 @@
 namespace cairn {
 namespace {
 
-constexpr size_t kEchoBytes = size_t{128} << 10;
-constexpr int kMostEchoes = 16;
+// Echoes start small and double, so that a test takes little from a link that is already full.
+constexpr size_t kFirstEchoBytes = size_t{16} << 10;
+constexpr size_t kMaxEchoBytes = size_t{128} << 10;
+constexpr size_t kMaxSentBytes = size_t{2} << 20;
 constexpr Duration kEchoesEndAfter = std::chrono::milliseconds(500);
 constexpr char kTrafficOfDisk[] = "the disk";  // No interface has a space in its name.
 
@@ -33,15 +35,17 @@ Result<TrafficCounts> FetchTraffic(Channel& channel) {
 
 // `echoes` says how far it has come, also after a failure.
 Status Echo(Channel& channel, const Clock& clock, Echoes& echoes) {
-  Payload piece = Payload::Allocate(kEchoBytes);
+  Payload piece = Payload::Allocate(kMaxEchoBytes);
   std::ranges::fill(piece.writable(), std::byte{0});
   // This call also connects, which is no part of the measurement.
   ASSIGN_OR_RETURN(const TrafficCounts before, FetchTraffic(channel));
   echoes.began = clock.Now();
-  for (int i = 0; i < kMostEchoes && clock.Now() - echoes.began < kEchoesEndAfter; ++i) {
-    RETURN_IF_ERROR(
-        channel.CallRaw(v1::CHUNK_ECHO, v1::EchoRequest(), piece, Deadline::After(kEchoWait)));
-    echoes.echoed_bytes += 2 * kEchoBytes;
+  for (size_t sent = 0; sent < kMaxSentBytes && clock.Now() - echoes.began < kEchoesEndAfter;) {
+    const size_t size = std::clamp(sent, kFirstEchoBytes, kMaxEchoBytes);
+    RETURN_IF_ERROR(channel.CallRaw(v1::CHUNK_ECHO, v1::EchoRequest(), piece.Slice(0, size),
+                                    Deadline::After(kEchoWait)));
+    sent += size;
+    echoes.echoed_bytes = 2 * sent;
   }
   ASSIGN_OR_RETURN(const TrafficCounts after, FetchTraffic(channel));
   echoes.traffic_bytes = MostTrafficBetween(before, after);

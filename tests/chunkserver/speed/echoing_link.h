@@ -20,8 +20,9 @@ class EchoingLink final : public Channel {
   Result<RawReply> CallRaw(v1::Method method, const google::protobuf::MessageLite& request,
                            Payload payload, Deadline deadline) override {
     if (!payload.empty()) {
-      clock_.Advance(echo_time);
-      activity_.Count(InodeId(), other_bytes_per_echo, 0);
+      sent_bytes += payload.size();
+      clock_.Advance(queue_time + echo_time * static_cast<int64_t>(payload.size()) / kFullEcho);
+      activity_.Count(InodeId(), other_bytes_per_echo * payload.size() / kFullEcho, 0);
       if (echo_failure != ErrorCode::kOk) return Fail(echo_failure, "no echo");
     }
     const auto call = std::make_shared<LocalCall>(request, std::move(payload), caller, deadline);
@@ -49,12 +50,17 @@ class EchoingLink final : public Channel {
   void Close() override {}
   void PinCluster(const std::string& /*cluster_id*/) override {}
 
+  // Both are for an echo of kFullEcho bytes. A smaller one gets its share.
   Duration echo_time = std::chrono::milliseconds(250);
   uint64_t other_bytes_per_echo = 0;
+  Duration queue_time{};  // Each echo also waits this long behind other traffic.
+  uint64_t sent_bytes = 0;
   ErrorCode echo_failure = ErrorCode::kOk;
   PeerIdentity caller;
 
  private:
+  static constexpr int64_t kFullEcho = 128 << 10;
+
   struct LocalCall final : ServerCall {
     LocalCall(const google::protobuf::MessageLite& message, Payload payload, PeerIdentity peer,
               Deadline deadline)

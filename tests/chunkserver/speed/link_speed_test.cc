@@ -29,6 +29,12 @@ TEST_F(LinkSpeedTest, ASlowLinkIsTestedForHalfASecondAndAFastOneWithFourMebibyte
   EXPECT_EQ(clock_.Now() - began, 250ms);
 }
 
+TEST_F(LinkSpeedTest, AFullLinkGetsOnlyOneSmallEcho) {
+  link_.queue_time = 500ms;
+  EXPECT_GT(Measure().test(), 0u);
+  EXPECT_EQ(link_.sent_bytes, 16u << 10);
+}
+
 TEST_F(LinkSpeedTest, WhatTheDiskServesMeanwhileCountsInTheTotal) {
   link_.other_bytes_per_echo = 5 << 20;
   const v1::Speed speed = Measure();
@@ -39,7 +45,7 @@ TEST_F(LinkSpeedTest, WhatTheDiskServesMeanwhileCountsInTheTotal) {
 TEST_F(LinkSpeedTest, ALinkThatAnswersTooLateIsSlowButOneThatRefusesHasNoFigure) {
   link_.echo_failure = ErrorCode::kUnavailable;
   EXPECT_FALSE(MeasureLink(link_, clock_).has_value());
-  link_.echo_time = kEchoWait;
+  link_.queue_time = kEchoWait;
   EXPECT_THAT(MeasureLink(link_, clock_),
               ::testing::Optional(::testing::Property(&v1::Speed::total, 0u)));
 }
