@@ -78,6 +78,8 @@ void SpaceForecast::Follow(const ReplicatedState::AppliedCommand& applied) {
   releases_.push_back({clock_.Now(), purged.disk_bytes()});
   released_bytes_ += purged.disk_bytes();
   if (ignores_small_files_ && released_bytes_ < kMinAwaitedBytes) return;
+  if (!last_release_) is_release_large_ = false;
+  if (std::max(released_bytes_, purged.bytes()) >= kMinAwaitedBytes) is_release_large_ = true;
   last_release_ = last_busy_ = clock_.Now();
   if (purged.disk_bytes() >= kMinAwaitedBytes) awaits_disks_ = true;
   if (awaits_large_.exchange(false)) publish_(0);
@@ -102,6 +104,8 @@ void SpaceForecast::Tick(const ReadView& view, const v1::TrashBooks& trash, Situ
       (now - last_busy_ > kDisksReportWithin || now - *last_release_ > kReleaseIsAwaitedFor)) {
     last_release_.reset();
   }
+  // A flow of small files also keeps the collector busy.
+  if (ignores_small_files_ && !is_release_large_) last_release_.reset();
   while (!releases_.empty() &&
          (!last_release_ || now - releases_.front().time > kReleaseCountsFor)) {
     released_bytes_ -= releases_.front().bytes;

@@ -51,6 +51,8 @@ class SpaceForecast {
   uint64_t released_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // Their sum.
   BootTime last_not_full_ ABSL_GUARDED_BY(mu_) = clock_.Now();
   bool ignores_small_files_ ABSL_GUARDED_BY(mu_) = false;
+  // Since `last_release_` was last empty, enough was purged to end a shortage.
+  bool is_release_large_ ABSL_GUARDED_BY(mu_) = false;
   std::optional<BootTime> last_release_ ABSL_GUARDED_BY(mu_);
   BootTime last_busy_ ABSL_GUARDED_BY(mu_){};       // The collector of layers had work then.
   bool awaits_disks_ ABSL_GUARDED_BY(mu_) = false;  // A disk has been full since the last purge.

@@ -189,6 +189,7 @@ TEST_F(TrashPurgerTest, ASteadyFlowOfSmallFilesIsPurgedAndMakesNoWriterWait) {
     MakeAndRemove(std::to_string(second), 4096);
     TickAfter(std::chrono::seconds(1));
     ASSERT_LE(LargeFiles(), 1u);
+    ASSERT_TRUE(second < 7 || !room_) << "after " << second << " s";
   }
   MakeAndRemove("journal", 4096);
   EXPECT_FALSE(room_);
