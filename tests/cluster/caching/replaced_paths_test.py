@@ -20,6 +20,7 @@ from harness import cluster, end_delegations, main, run
 
 SMALL = b"small"
 LARGE = bytes(range(256)) * 1024
+ROUNDS = 20
 
 
 class Gate:
@@ -186,9 +187,13 @@ def check_calls(gate, here, there, calls):
 
 def calls_succeed_while_another_mount_replaces_the_inode():
     with gated_cluster() as (c, gate):
-        raced = check_calls(gate, gate.mount("rw"), c.mount, QUERIES + CHANGES)
-        missed = {name for name, *_ in QUERIES + CHANGES} - raced
-        assert not missed, f"no race in {missed}"
+        here, missed = gate.mount("rw"), QUERIES + CHANGES
+        # If the directory has been quiet for 100 ms, the lookup alone answers a `stat`, and there
+        # is no second request to race with. A wrong result fails in any round.
+        for _ in range(ROUNDS):
+            raced = check_calls(gate, here, c.mount, missed)
+            missed = [call for call in missed if call[0] not in raced]
+        assert not missed, f"no race in {[name for name, *_ in missed]}"
 
 
 def calls_succeed_while_the_same_mount_replaces_the_inode():
