@@ -13,6 +13,7 @@ import sys
 import time
 
 from accounting.books_test import changes
+from caching.cached_names_test import is_waiting_for_mount
 from hand_made import mount_processes
 from harness import (binaries, cluster, freeze, is_running, kill_outright, main, run, scaled,
                      stopped, wait_until, worker_of)
@@ -857,13 +858,17 @@ def a_worker_that_cannot_exit_is_replaced():
 
         def is_blocked():
             time.sleep(0.1)
-            return any(thread.endswith("D") for thread in threads_of(pid))
+            return "(fuse-notify) D" in threads_of(pid)
 
+        # A slow append may end at any moment, and a crash after that loses nothing. A stopped
+        # worker cannot end it.
         def kill_if_blocked():
             with stopped(c.pid("client2")):
-                blocked = is_blocked() and is_blocked()
-                if blocked:
-                    os.kill(pid, signal.SIGKILL)
+                if not is_blocked():
+                    return False
+                freeze(pid)
+                blocked = is_waiting_for_mount(appenders[0]) and is_blocked()
+                os.kill(pid, signal.SIGKILL if blocked else signal.SIGCONT)
                 return blocked
 
         try:
