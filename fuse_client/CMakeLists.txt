@@ -8,7 +8,7 @@ cairn_library(cairn_fuse_client
           earlier_outputs.cc process_lineages.cc diagnosis_operations.cc request_sample.cc write_scopes_reads.cc
           mount_end.cc signal_watch.cc call_operations.cc descriptor_calls.cc directory_nodes.cc path_retries.cc
           isolated_notifier.cc name_expirer.cc name_timeouts.cc
-          listing_grants.cc crashed_mount.cc interrupted_requests.cc keeper.cc request_slots.cc seek_size.cc
+          listing_grants.cc crashed_mount.cc interrupted_requests.cc keeper.cc request_slots.cc stale_size.cc
           kernel_gate.cc mount_upgrade.cc saved_mount.cc successor.cc write_scopes_handover.cc
           created_inodes.cc inode_generations.cc
   DEPS cairn_client cairn_monitoring cairn_rpc cairn_common cairn_proto PkgConfig::FUSE3)

@@ -4,7 +4,7 @@
 #include "fuse_client/fuse_bridge.h"
 #include "fuse_client/kernel_link.h"
 #include "fuse_client/open_handle.h"
-#include "fuse_client/seek_size.h"
+#include "fuse_client/stale_size.h"
 #include "fuse_client/statx.h"
 
 namespace cairn::fuse {
@@ -30,8 +30,12 @@ void GetAttributes(fuse_req_t request, fuse_ino_t inode, fuse_file_info* file) {
       AfterRevokedNames(request, FindAttributes(request, inode), /*is_getattr=*/true);
   const bool birth_time_wanted = file != nullptr && file->fh == kBirthTimeWanted;
   if (file != nullptr && !birth_time_wanted && entry && entry->may_be_discarded) {
-    const Status lowered = LowerSizeForSeek(KernelLink::CallingThread(),
-                                            static_cast<uint64_t>(entry->attributes.st_size));
+    const auto size_in = [](const Entry& each) {
+      return static_cast<uint64_t>(each.attributes.st_size);
+    };
+    const Status lowered = LowerStaleSize(KernelLink::CallingThread(), size_in(*entry), [&] {
+      return size_in(FindAttributes(request, inode).value_or(*entry));
+    });
     if (!lowered.ok()) return ReplyStatus(request, lowered);
   }
   if (!birth_time_wanted || !entry.has_value()) return ReplyAttributes(request, entry);

@@ -108,12 +108,22 @@ bool MayBeInPageFault(uint32_t thread, bool about_to_wait) {
   return call.starts_with(kRunning) ? !about_to_wait : call.starts_with("-1 ");
 }
 
-std::optional<uint32_t> FindSeekDescriptor(uint32_t thread) {
+std::optional<uint32_t> FindReadOrSeekDescriptor(uint32_t thread) {
   std::istringstream call(ReadSystemCall(thread, /*about_to_wait=*/true));
   int number = -1;
   uint32_t descriptor = 0;
-  if (!(call >> number >> std::hex >> descriptor) || number != SYS_lseek) return std::nullopt;
-  return descriptor;
+  if (!(call >> number >> std::hex >> descriptor)) return std::nullopt;
+  switch (number) {
+    case SYS_lseek:
+    case SYS_read:
+    case SYS_readv:
+    case SYS_pread64:
+    case SYS_preadv:
+    case SYS_preadv2:
+      return descriptor;
+    default:
+      return std::nullopt;
+  }
 }
 
 }  // namespace cairn::fuse

@@ -34,8 +34,9 @@ enum class LockingCall {
 };
 LockingCall FindLockingCall(uint32_t thread);
 
-// Returns the descriptor if the thread is in lseek(2). REQUIRES: it waits, or is about to.
-std::optional<uint32_t> FindSeekDescriptor(uint32_t thread);
+// Returns the descriptor if the thread is in lseek(2), read(2) or a variant of that.
+// REQUIRES: it waits, or is about to.
+std::optional<uint32_t> FindReadOrSeekDescriptor(uint32_t thread);
 
 // Parses the texts of /proc/THREAD/status and /proc/THREAD/schedstat.
 ThreadActivity ParseThreadActivity(std::string_view status, std::string_view schedstat);

@@ -251,7 +251,7 @@ COVERED_BY = {
     "fuse_client/write_scopes_reads.cc": "tests/cluster/users/damaged_inputs_test.py",
     "client/selective_sync.cc": "tests/client/write_back_test.cc",
     "client/incomplete_files.cc": "tests/client/write_back_test.cc",
-    "fuse_client/seek_size.cc": "tests/cluster/mounts/hard_mount_test.py",
+    "fuse_client/stale_size.cc": "tests/cluster/mounts/hard_mount_test.py",
     "fuse_client/process_lineages.cc": "tests/fuse_client/write_scopes_test.cc",
     "metaserver/machine/usage/incomplete_links.cc": "tests/metaserver/machine/usage/usage_test.cc",
     "client/sync_without_open.cc": "tests/cluster/users/job_durability_test.py",

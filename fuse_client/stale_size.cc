@@ -1,4 +1,4 @@
-#include "fuse_client/seek_size.h"
+#include "fuse_client/stale_size.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -26,20 +26,21 @@ std::optional<uint64_t> SizeAt(const std::string& path, int sync) {
 
 }  // namespace
 
-Status LowerSizeForSeek(uint32_t thread, uint64_t size) {
-  const std::optional<uint32_t> descriptor = FindSeekDescriptor(thread);
+Status LowerStaleSize(uint32_t thread, uint64_t size, absl::FunctionRef<uint64_t()> latest_size) {
+  const std::optional<uint32_t> descriptor = FindReadOrSeekDescriptor(thread);
   if (!descriptor) return OkStatus();
   const std::string path = fmt::format("/proc/{}/fd/{}", thread, *descriptor);
-  for (int queries = 0; SizeAt(path, AT_STATX_DONT_SYNC) > size; ++queries) {
+  for (int queries = 0;; ++queries) {
+    const uint64_t kept = SizeAt(path, AT_STATX_DONT_SYNC).value_or(0);
+    if (kept <= size || kept <= latest_size()) return OkStatus();
     if (queries == kMaxSizeQueries) {
       return {ErrorCode::kStaleHandle, "the kernel keeps the size from before a truncation"};
     }
-    Thread("fuse-seek", [&] {
+    Thread("fuse-size", [&] {
       std::ignore = KeepOnlyDescriptor(STDIN_FILENO);  // It must not keep a killed mount alive.
       size = SizeAt(path, AT_STATX_FORCE_SYNC).value_or(size);
     }).Join();
   }
-  return OkStatus();
 }
 
 }  // namespace cairn::fuse
