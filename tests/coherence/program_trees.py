@@ -101,7 +101,8 @@ def rsync_brings_back_everything(place):
     hard links, ACLs, extended attributes and holes are those of the source; a second run copies
     nothing."""
     source, there, back = _source(place), place.mount / "copy", place.local / "back"
-    rsync = ["rsync", "-aHAX", "--sparse", "--numeric-ids"]
+    # By default, rsync does not set the time of a link that it makes within the same second.
+    rsync = ["rsync", "-aHAX", "--sparse", "--numeric-ids", "--modify-window=-1"]
     run(*rsync, f"{source}/", there)
     assert_same(describe(source), describe(there), "on the mount")
     _assert_sparse(there / "sparse")
