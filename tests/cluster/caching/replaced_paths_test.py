@@ -1,6 +1,6 @@
 """A call by path succeeds although its inode is replaced after every lookup (decision 0055).
 
-request_gate.cc holds each request of the main thread, so these races are lost every time."""
+request_gate.cc holds each request of the main thread, so each later request loses its race."""
 
 import contextlib
 import ctypes
