@@ -19,6 +19,8 @@ constexpr Duration kRequestLife = std::chrono::seconds(60);
 constexpr Duration kSnapshotLife = std::chrono::minutes(1);
 // A removed member is told so again and again; what was said long ago may have changed.
 constexpr Duration kStrangerFor = std::chrono::seconds(10);
+// A leader whose disk hangs starts one transfer after another.
+constexpr size_t kMaxHeldProposals = 4096;
 std::string TroubleOf(const raft::CoreStatus& core) {
   if (core.conflict && core.conflict->kind == raft::Conflict::Kind::kClone) {
     return "its data directory is a clone of that of the metaserver listening at its address; stop "
@@ -110,15 +112,29 @@ void RaftNode::Propose(std::string command, Done done) {
       refused = Status::Error(ErrorCode::kTooLarge, "command too large: {} bytes", command.size());
     } else if (core_ == nullptr) {
       refused = Status(ErrorCode::kNotLeader, "this metaserver has not joined a group yet");
+    } else if (core_->IsTransferring() && held_.size() < kMaxHeldProposals) {
+      held_.push_back({std::move(command), std::move(done)});
     } else {
-      const Result<LogIndex> index = core_->Propose(std::move(command), Now());
-      if (index) pending_.push_back({*index, core_->LeadingTerm(), std::move(done)});
-      if (!index) refused = index.error();
+      refused = ProposeToCore(std::move(command), done);
       work = Collect();
     }
   }
   if (!refused.ok()) done(Fail(refused));
   Finish(std::move(work));
+}
+
+Status RaftNode::ProposeToCore(std::string command, Done& done) {
+  ASSIGN_OR_RETURN(const LogIndex index, core_->Propose(std::move(command), Now()));
+  pending_.push_back({index, core_->LeadingTerm(), std::move(done)});
+  return OkStatus();
+}
+
+void RaftNode::ProposeHeld(Work& work) {
+  if (held_.empty() || core_->IsTransferring()) return;
+  for (Held& held : std::exchange(held_, {})) {
+    Status proposed = ProposeToCore(std::move(held.command), held.done);
+    if (!proposed.ok()) work.refused.emplace_back(std::move(held.done), std::move(proposed));
+  }
 }
 
 bool RaftNode::Leads(Term term) const {
@@ -220,6 +236,7 @@ Result<std::vector<LogEntry>> RaftNode::ReadEntries(LogIndex from, size_t max_by
 
 RaftNode::Work RaftNode::Collect() {
   Work work;
+  ProposeHeld(work);
   for (raft::Ready ready = core_->TakeReady(); !ready.empty(); ready = core_->TakeReady()) {
     if (ready.write || !ready.committed.empty()) {
       last_busy_ = Now();
@@ -324,6 +341,7 @@ void RaftNode::Finish(Work work) {
   for (Done& done : work.lost) {
     done(Fail(ErrorCode::kUnavailable, "leadership was lost while the change was in progress"));
   }
+  for (auto& [done, cause] : work.refused) done(Fail(cause));
   if (!work.failure.ok()) StopBecause(work.failure);
 }
 

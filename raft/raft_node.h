@@ -111,12 +111,18 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
     Term term;
     Done done;
   };
+  // A proposal that waits for the end of a leadership transfer.
+  struct Held {
+    std::string command;
+    Done done;
+  };
   // What is to be done without the lock.
   struct Work {
     std::vector<raft::Message> messages;
     std::vector<std::pair<Reply, std::optional<raft::Message>>> replies;
     std::vector<std::pair<std::function<void(bool)>, bool>> reads;
     std::vector<Done> lost;  // proposals whose leader is gone
+    std::vector<std::pair<Done, Status>> refused;
     std::optional<raft::Membership> members;
     Status failure;
   };
@@ -148,6 +154,9 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   void Tick();
   // Takes everything out of the core: what other threads do is queued for them, the rest returned.
   Work Collect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Takes `done` only if the core accepts the command.
+  Status ProposeToCore(std::string command, Done& done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ProposeHeld(Work& work) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void StartApplying() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void TakeMessages(std::vector<raft::Message> messages, Work& work)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -206,6 +215,7 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   std::unique_ptr<raft::Core> core_ ABSL_GUARDED_BY(mu_);  // null until this member is in a group
   ServerId self_ ABSL_GUARDED_BY(mu_);
   std::deque<Pending> pending_ ABSL_GUARDED_BY(mu_);
+  std::vector<Held> held_ ABSL_GUARDED_BY(mu_);
   std::vector<LogEntry> to_apply_ ABSL_GUARDED_BY(mu_);
   bool applying_ ABSL_GUARDED_BY(mu_) = false;
   absl::flat_hash_map<uint64_t, std::function<void(bool)>> reads_ ABSL_GUARDED_BY(mu_);

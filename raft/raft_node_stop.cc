@@ -24,6 +24,7 @@ void RaftNode::StopBecause(const Status& cause) {
 
 RaftNode::Waiting RaftNode::TakeWaiting() {
   serving_term_ = 0;
+  for (Held& held : std::exchange(held_, {})) pending_.push_back({{}, {}, std::move(held.done)});
   return {std::exchange(pending_, {}), std::exchange(requests_, {}), std::exchange(reads_, {})};
 }
 

@@ -112,6 +112,7 @@ class Core {
   // the rest of the term (rule M6). kNotLeader; kNotFound: no such voter; kBelowMinActive: it is
   // not heard; kBusy: under way; kUnavailable: it has only just started.
   Status TransferLeadership(ServerId target, Time now);
+  bool IsTransferring() const;
 
   // The batch with this number is on disk.
   void Persisted(uint64_t number, Time now);

@@ -30,6 +30,11 @@ Status Core::TransferLeadership(ServerId target, Time now) {
   return OkStatus();
 }
 
+bool Core::IsTransferring() const {
+  const Leader* leader = std::get_if<Leader>(&role_);
+  return leader != nullptr && leader->transfer.has_value();
+}
+
 Status Core::WhyNobodyCanLead(Time now) const {
   for (const auto& [id, peer] : std::get<Leader>(role_).peers) {
     if (!membership().voters.contains(id) || !IsActive(peer, now)) continue;

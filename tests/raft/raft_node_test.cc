@@ -101,6 +101,26 @@ TEST(RaftNodeTest, LeadershipIsHandedOver) {
   group.AwaitWords({"one", "two"});
 }
 
+TEST(RaftNodeTest, AProposalWaitsForTheEndOfATransfer) {
+  for (const bool target_answers : {true, false}) {
+    NodeGroup group(3);
+    group.StartAll();
+    group.Say("one");
+    group.AwaitWords({"one"});
+    const int old = group.Leader();
+    const int next = old % 3 + 1;
+    if (!target_answers) group.CutOff(next);
+    const ServerId target(static_cast<uint32_t>(next));
+    ASSERT_THAT(group.node(old).TransferLeadership(target), IsOk());
+    const Result<std::string> outcome = group.Propose(old, "two");
+    if (target_answers) {
+      EXPECT_THAT(outcome, StatusIs(ErrorCode::kNotLeader));
+    } else {
+      EXPECT_THAT(outcome, IsOk());
+    }
+  }
+}
+
 TEST(RaftNodeTest, WhoLeavesHandsOverFirst) {
   NodeGroup group(3);
   group.StartAll();
