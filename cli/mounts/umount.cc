@@ -83,10 +83,13 @@ Status AwaitWriteBack(const std::optional<ProcessIdentity>& server, Deadline dea
 }
 
 // What to say of a mount that is gone here and lives on; empty: it has ended.
-std::string TellOfOthers(const MountEntry& mount) {
+std::string TellOfOthers(const MountEntry& mount, const std::optional<ProcessIdentity>& server) {
   const std::vector<MountPlace> places = FindPlaces(mount);
   if (places.empty()) {
-    const auto ended = [&] { return !IsInUse(mount); };
+    // The next mount on this host gets the same device number.
+    const auto ended = [&] {
+      return !IsInUse(mount) || (server && StateOf(*server) == ProcessState::kDown);
+    };
     if (WaitUntil(Deadline::After(kLetGoTime), ended)) return "";
     return "it is still in use elsewhere, and write-back continues";
   }
@@ -140,7 +143,7 @@ Status UnmountAndWait(const MountEntry& mount, const UmountOptions& options, boo
   RETURN_IF_ERROR(after_failure ? UnmountOnceFree(mount.mount_point, options.lazy)
                                 : Unmount(mount.mount_point, options.lazy, kUnmountTime));
   if (options.lazy) return OkStatus();
-  const std::string others = IsInUse(mount) ? TellOfOthers(mount) : "";
+  const std::string others = IsInUse(mount) ? TellOfOthers(mount, server) : "";
   if (others.empty()) return AwaitWriteBack(server, deadline, console);
   console.err << options.mount_point << " is unmounted; " << others << '\n';
   return OkStatus();

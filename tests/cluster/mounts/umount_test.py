@@ -65,6 +65,20 @@ def a_mount_that_others_keep_is_written_back_and_goes_on():
         assert (c.mount / "file").read_bytes() == data
 
 
+def a_reused_device_number_is_not_taken_for_the_mount():
+    with cluster(**SMALL) as c:
+        point = point_of(c, "point")
+        mount(c, source(c), point, tls_options(c))
+        device = point.stat().st_dev
+        script = 'mount -t tmpfs none /sys/class/bdi; mkdir "/sys/class/bdi/$0"'
+        try:
+            run("sh", "-ec", script, f"{os.major(device)}:{os.minor(device)}")
+            said = run(CAIRN, "umount", point).stderr
+        finally:
+            run("umount", "/sys/class/bdi")
+        assert said == "", said
+
+
 def a_bind_mount_is_written_back_before_it_is_gone():
     with cluster(**SMALL) as c:
         point, beside = point_of(c, "point"), point_of(c, "beside")
@@ -103,5 +117,6 @@ def mount_8_and_umount_8_act_in_the_namespace_that_is_named():
 if __name__ == "__main__":
     main(umount_8_waits_for_the_write_back_of_a_mount_made_by_cairn,
          a_mount_that_others_keep_is_written_back_and_goes_on,
+         a_reused_device_number_is_not_taken_for_the_mount,
          a_bind_mount_is_written_back_before_it_is_gone,
          mount_8_and_umount_8_act_in_the_namespace_that_is_named)
