@@ -8,7 +8,7 @@ import signal
 import time
 
 from hand_made import hand_made_cluster
-from harness import main, mount_image, run
+from harness import main, mount_image, run, wait_until
 from hosts import Hosts
 from users.shared_host import ADA, BEN, install_for_all, script_as, started_as
 
@@ -74,6 +74,9 @@ def throttled_disk(c, number):
     data, image = c.directory / f"chunk{number}/data", c.root / "image"
     group = pathlib.Path("/sys/fs/cgroup/blkio") / c.root.name
     c.stop("chunk", number)
+    # Otherwise the cluster can still look healthy before the server is back.
+    wait_until(lambda: c.cairn("health", "--check", check=False).returncode != 0, 60,
+               "the leader to miss the chunkserver")
     run("mkfs.ext4", "-q", "-d", data, image, "4G")
     mount_image(image, data)
     group.mkdir()
