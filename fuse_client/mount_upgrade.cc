@@ -26,7 +26,10 @@
 namespace cairn::fuse {
 namespace {
 
+// Syncs between the pauses do not count if they succeed, or a busy cluster would leave no time for
+// the longer pauses.
 constexpr Duration kUpgradeAttemptsTime = std::chrono::seconds(30);
+constexpr Duration kUpgradeAttemptsTimeWithSyncs = std::chrono::minutes(5);
 // A pause that does not bring the mount to rest is ended. The next one may last twice as long.
 constexpr Duration kFirstPause = std::chrono::milliseconds(500);
 constexpr Duration kLongestPause = std::chrono::seconds(8);
@@ -106,10 +109,15 @@ Status MountUpgrade::Run(uint64_t request) {
   KernelNames& names = mount_.link->names();
   names.SetPaused(true);
   const absl::Cleanup resume = [&names] { names.SetPaused(false); };
-  const Deadline deadline = mount_.files.AwaitBacklog(kUpgradeAttemptsTime);
+  Deadline deadline = mount_.files.AwaitBacklog(kUpgradeAttemptsTime);
+  const Deadline last = Deadline::After(kUpgradeAttemptsTimeWithSyncs);
   for (Duration pause = kFirstPause;; pause = std::min(2 * pause, kLongestPause)) {
+    const Duration left = deadline.Left();
     Status status = PrepareWhileServing(deadline);
-    if (status.ok()) status = PauseAndReplace(request, Earlier(deadline, pause));
+    if (status.ok()) {
+      deadline = Earlier(last, left);
+      status = PauseAndReplace(request, Earlier(deadline, pause));
+    }
     if (!MayPassSoon(status)) return status;
     LOG_INFO("upgrade postponed cause=\"{}\"", status);
     if (deadline.Left() < kFirstPause + kTimeBetweenPauses) {

@@ -192,7 +192,7 @@ cairn_cluster_test(mount_timed full ALONE SCRIPT mount CASES
 cairn_cluster_test(mount full 2)
 cairn_cluster_test(mount_kinds full 2)
 cairn_cluster_test(mount_upgrade_timed full ALONE SCRIPT mount_upgrade CASES
-  the_pause_is_short_with_ten_thousand_open_files)
+  the_pause_is_short_with_ten_thousand_open_files a_slow_sync_leaves_the_pauses_their_time)
 cairn_cluster_test(mount_upgrade ci 2 SCALES)
 cairn_cluster_test(mount_crash ci 1 SCALES)
 cairn_cluster_test(umount full 2)
@@ -307,8 +307,9 @@ set_tests_properties(cluster_fence cluster_monitoring cluster_smoke PROPERTIES C
 
 # Each of these may install the npm packages.
 set_tests_properties(cluster_dashboard cluster_files_at_risk PROPERTIES RESOURCE_LOCK npm)
-# The soak runs at a higher priority, and beside it even the fast links measure as slow.
-set_tests_properties(cluster_slow_link PROPERTIES RESOURCE_LOCK soak)
+# The soak runs at a higher priority. Beside it even the fast links measure as slow, and a browser
+# takes longer to load a page than a repair takes to start.
+set_property(TEST cluster_slow_link cluster_dashboard APPEND PROPERTY RESOURCE_LOCK soak)
 
 # Benchmarks at small sizes. They fail if a call fails or a byte is wrong, and check no time.
 set(bench ${PROJECT_SOURCE_DIR}/bench)

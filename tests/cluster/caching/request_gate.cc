@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdlib>
 #include <cstring>
 
@@ -27,7 +28,7 @@ void PassGate(const fuse_in_header& header) {
   if (connect(gate, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0) {
     send(gate, &header, sizeof(header), MSG_NOSIGNAL);
     char end = 0;
-    recv(gate, &end, 1, 0);
+    TEMP_FAILURE_RETRY(recv(gate, &end, 1, 0));  // An upgrade interrupts the threads that read.
   }
   close(gate);
 }

@@ -5,11 +5,14 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import threading
+import time
 
-from harness import binaries, cluster, main, run, scaled, wait_until
+from caching.replaced_paths_test import gated_cluster
+from harness import binaries, cluster, main, run, scaled, stopped, wait_until
 from mounts.accepted_writes_test import extra_mount
 from mounts.lost_session_test import Program, evict
 from mounts.mount_test import source, tls_options
@@ -177,6 +180,24 @@ def busy_programs_see_only_a_pause():
         cairn("sync", c.mount)
 
 
+def a_slow_sync_leaves_the_pauses_their_time():
+    """The sync takes 20 s, and a call then defeats all pauses until the 30 s are over."""
+    with gated_cluster() as (c, gate):
+        point, chunkserver = gate.mount("rw"), c.pid("chunk1")
+
+        def end_the_sync_and_hold_the_call(_):
+            os.kill(chunkserver, signal.SIGCONT)
+            time.sleep(15)
+
+        (point / "file").write_bytes(b"x" * (4 << 20))
+        with (stopped(chunkserver),
+              subprocess.Popen([binaries() / "cairn", "mount", "--upgrade", point]) as upgrading):
+            time.sleep(20)
+            gate.on_request = end_the_sync_and_hold_the_call
+            os.statvfs(point)
+            assert upgrading.wait(60) == 0
+
+
 def a_deletion_that_spans_an_upgrade_is_undone_as_a_whole():
     with cluster(meta=1) as c, program(c.mount) as remover:
         tree = c.mount / "tree"
@@ -322,7 +343,7 @@ def a_mount_with_a_lost_session_is_upgraded_once_it_has_recovered():
 if __name__ == "__main__":
     main(open_files_locks_and_mappings_carry_on, a_job_a_watch_and_a_frozen_file_carry_on,
          busy_programs_see_only_a_pause, the_pause_is_short_with_ten_thousand_open_files,
-         a_switched_link_leads_to_the_new_release,
+         a_switched_link_leads_to_the_new_release, a_slow_sync_leaves_the_pauses_their_time,
          a_deletion_that_spans_an_upgrade_is_undone_as_a_whole, an_upgrade_leaks_no_socket,
          the_running_program_goes_on_if_the_new_one_cannot, a_mount_that_covers_its_log_is_refused,
          a_mount_with_a_lost_session_is_upgraded_once_it_has_recovered)
