@@ -124,6 +124,8 @@ cairn_cluster_test(classes_quick ci 2 SCRIPT classes CASES
 cairn_cluster_test(classes full 2)
 cairn_cluster_test(erasure_coding_quick ci 2 SCRIPT erasure_coding CASES
   snapshots_and_clones_are_coded_and_nothing_seems_changed bad_layouts_are_refused)
+cairn_cluster_test(erasure_coding_capacity full 2 SCRIPT erasure_coding CASES
+  six_disks_of_one_gibibyte_take_three_as_many_files six_disks_of_one_gibibyte_take_three_as_one_file)
 cairn_cluster_test(erasure_coding full 2)
 cairn_cluster_test(local_read_quick ci 2 SCRIPT local_read CASES
   truncating_and_extending_from_another_mount_shows_no_old_byte)
