@@ -193,6 +193,7 @@ def a_slow_sync_leaves_the_pauses_their_time():
         with (stopped(chunkserver),
               subprocess.Popen([binaries() / "cairn", "mount", "--upgrade", point]) as upgrading):
             time.sleep(20)
+            assert upgrading.poll() is None
             gate.on_request = end_the_sync_and_hold_the_call
             os.statvfs(point)
             assert upgrading.wait(60) == 0
