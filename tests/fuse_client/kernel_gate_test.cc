@@ -29,10 +29,14 @@ class KernelGateTest : public ::testing::Test {
     EXPECT_EQ(gate_.Read([&] { return ::read(requests_.get(), &request, 1); }), 1);
     return request;
   }
+  // The first yes counts. A reader that the last opening woke may check the closed gate again.
   bool AwaitStoppedReaders() {
     const Deadline deadline = Deadline::After(std::chrono::seconds(30));
-    while (!gate_.HaveReadersStopped() && !deadline.Passed()) std::this_thread::yield();
-    return gate_.HaveReadersStopped();
+    while (!gate_.HaveReadersStopped()) {
+      if (deadline.Passed()) return false;
+      std::this_thread::yield();
+    }
+    return true;
   }
 
   KernelGate gate_;
