@@ -124,6 +124,8 @@ Status MountUpgrade::Run(uint64_t request) {
       return {ErrorCode::kDeadlineExceeded, "the mount did not come to rest: " + status.message()};
     }
     AwaitUntil(stopped_, Deadline::After(kTimeBetweenPauses));
+    // Programs have gone on writing, so each attempt has a backlog of its own.
+    deadline = Earlier(last, mount_.files.AwaitBacklog(deadline.Left()).Left());
   }
 }
 

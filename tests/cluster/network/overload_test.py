@@ -10,6 +10,7 @@ import json
 import mmap
 import os
 import random
+import threading
 
 from hand_made import hand_made_cluster
 from harness import binaries, main, run, wait_until
@@ -175,6 +176,33 @@ def a_snapshot_waits_for_a_backlog_that_outlasts_the_timeout():
         assert (other / ".snapshots/one/large").read_bytes() == data
 
 
+def an_upgrade_waits_for_a_backlog_that_arises_between_its_attempts():
+    with network(chunkservers=1, copies=1) as net, \
+            concurrent.futures.ThreadPoolExecutor(2) as pool:
+        point, log = net.cluster.mounts[0], next(net.cluster.root.rglob("mount1.log"))
+        block, done = random.Random(1).randbytes(MIB), threading.Event()
+
+        def write():
+            with open(point / "large", "wb", buffering=0) as file:
+                while not done.is_set():
+                    assert file.write(block) == MIB
+                return file.tell()
+
+        net.hosts.limit("mount1", 20)
+        written = pool.submit(write)
+        try:
+            wait_until(lambda: stored_bytes(net.cluster, 1) >= 12 * MIB, 60, "a steady stream")
+            upgraded = pool.submit(run, binaries() / "cairn", "mount", "--upgrade", point,
+                                   timeout=300)
+            wait_until(lambda: "upgrade postponed" in log.read_text(), 120, "the first attempt")
+            net.hosts.limit("mount1", 1)  # The buffered writes now need about a minute.
+        finally:
+            done.set()
+        upgraded.result()
+        net.hosts.limit("mount1", UNLIMITED_MBIT)
+        assert (net.cluster.mounts[1] / "large").read_bytes() == block * (written.result() // MIB)
+
+
 def mapped_pages_behind_a_slow_link_do_not_undo_a_later_write():
     with network(chunkservers=1, copies=1) as net:
         paths = [mount / "mapped" for mount in net.cluster.mounts]
@@ -201,6 +229,7 @@ if __name__ == "__main__":
          a_chain_with_slow_links_forwards_each_byte_once,
          a_backlog_that_outlasts_the_timeout_fails_neither_reader_nor_writer,
          a_snapshot_waits_for_a_backlog_that_outlasts_the_timeout,
+         an_upgrade_waits_for_a_backlog_that_arises_between_its_attempts,
          mapped_pages_behind_a_slow_link_do_not_undo_a_later_write,
          copies_between_servers_with_slow_links_send_each_byte_once,
          a_repair_over_slow_links_copies_each_byte_once)
