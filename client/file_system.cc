@@ -155,6 +155,7 @@ WriteContext Mount::MakeWriteContext() {
           .background_timeout = command_timeout_,
           .rest_of_append = options_.buffers.rest_of_append,
           .budget = &budget_,
+          .lease_backoffs = &lease_backoffs_,
           .chunks = &chunks_,
           .metadata = &metadata_,
           .access_times = &access_times_,

@@ -311,7 +311,7 @@ class Mount final : public MountedFileSystem {
     return Printable(session_.names().PathOf(inode));
   }
   void ObserveServers(const Observation& observation, v1::MountReport& report) override {
-    ServerObserver(parts_, *channels_, leader_).Run(observation, report);
+    ServerObserver(parts_, *channels_, leader_, lease_backoffs_).Run(observation, report);
   }
   std::vector<DirtyFile> ListDirtyFiles() override {
     std::vector<DirtyFile> dirty;
@@ -510,6 +510,7 @@ class Mount final : public MountedFileSystem {
                       options_.buffers.write_window_bytes};
 
   WriteBudget budget_{options_.buffers.write_behind_bytes, [this] { return chunks_.DirtyLimit(); }};
+  LeaseBackoffs lease_backoffs_;
   const WriteContext write_context_ = MakeWriteContext();
   const ReadContext read_context_{&chunks_, options_.buffers.read_ahead_bytes, options_.timeout};
   UnsyncedFiles unsynced_{&session_, [this](size_t files) { write_back_.OnFileAdded(files); }};

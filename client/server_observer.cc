@@ -1,6 +1,7 @@
 #include "client/server_observer.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <thread>
 #include <tuple>
@@ -14,6 +15,7 @@ namespace {
 constexpr Duration kLinkSamplePeriod = std::chrono::milliseconds(40);
 // Replies without file data stay below this in each period.
 constexpr uint64_t kMinBulkBytesPerSample = 4096;
+constexpr int kMaxReportedLeases = 8;
 
 uint64_t GrowthOf(uint64_t before, uint64_t now) {
   return now >= before ? now - before : now;
@@ -65,6 +67,18 @@ bool ServerObserver::SampleLinks(double share) {
   return !transferring.empty();
 }
 
+void ServerObserver::AddBackoffs(v1::ExplainWaitsResponse& waits) const {
+  auto& leases = *waits.mutable_leases();
+  for (const auto& [inode, share] : backoff_shares_) {
+    const auto known = std::ranges::find(leases, inode.value, &v1::Blocker::inode);
+    v1::Blocker& lease = known != leases.end() ? *known : *leases.Add();
+    lease.set_inode(inode.value);
+    lease.set_time_share(std::min(lease.time_share() + share, 1.0));
+  }
+  std::ranges::stable_sort(leases, std::greater(), &v1::Blocker::time_share);
+  while (leases.size() > kMaxReportedLeases) leases.RemoveLast();
+}
+
 void ServerObserver::ReportServers(ServerProbes& probes, v1::MountReport& report) {
   for (const auto& [address, round_trip] : probes.Await()) {
     round_trip ? servers_[address].set_round_trip_us(WholeMicroseconds(*round_trip))
@@ -99,6 +113,7 @@ void ServerObserver::Run(const MountedFileSystem::Observation& observation,
   for (int64_t sample = 1; sample <= samples; ++sample) {
     std::this_thread::sleep_until(began + observation.interval * sample / samples);
     if (SampleLinks(share)) report.set_transfer_share(report.transfer_share() + share);
+    for (const InodeId inode : backoffs_.Files()) backoff_shares_[inode] += share;
   }
   report.set_write_back_retries(mount_.chunks.write_retries() - retries);
   report.set_interval_ms(static_cast<uint32_t>((std::chrono::steady_clock::now() - began) /
@@ -109,6 +124,7 @@ void ServerObserver::Run(const MountedFileSystem::Observation& observation,
   for (const InodeId inode : observation.on_end()) request.add_locked_inodes(inode.value);
   if (auto cluster = AskLeader(request, std::chrono::seconds(2))) {
     *report.mutable_cluster() = *std::move(cluster);
+    AddBackoffs(*report.mutable_cluster());
   } else if (IsTransient(cluster.error().code()) ||
              cluster.error().code() == ErrorCode::kAccessDenied) {
     report.set_leader_error(Printable(cluster.error().message(), 300));

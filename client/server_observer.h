@@ -6,6 +6,7 @@
 
 #include "cairn/v1/diagnosis.pb.h"
 #include "client/mount_parts.h"
+#include "client/write/lease_backoffs.h"
 #include "rpc/channel_pool.h"
 #include "rpc/server_probes.h"
 
@@ -14,8 +15,9 @@ namespace cairn::client {
 // Serves one observation. Confined to one thread.
 class ServerObserver {
  public:
-  ServerObserver(const MountParts& mount, ChannelPool& channels, LeaderChannel& leader)
-      : mount_(mount), channels_(channels), leader_(leader) {}
+  ServerObserver(const MountParts& mount, ChannelPool& channels, LeaderChannel& leader,
+                 const LeaseBackoffs& backoffs)
+      : mount_(mount), channels_(channels), leader_(leader), backoffs_(backoffs) {}
 
   void Run(const MountedFileSystem::Observation& observation, v1::MountReport& report);
 
@@ -24,11 +26,14 @@ class ServerObserver {
   void StartProbes(ServerProbes& probes);
   // Adds `share` of the interval to each server that is busy. Returns whether a link is.
   bool SampleLinks(double share);
+  void AddBackoffs(v1::ExplainWaitsResponse& waits) const;
   void ReportServers(ServerProbes& probes, v1::MountReport& report);
 
   const MountParts& mount_;
   ChannelPool& channels_;
   LeaderChannel& leader_;
+  const LeaseBackoffs& backoffs_;
+  std::map<InodeId, double> backoff_shares_;
   std::map<const Channel*, LinkState> last_states_;
   std::map<std::string, v1::ServerContact> servers_;
 };

@@ -250,7 +250,7 @@ Status FileWriter::AcquireLease(bool for_writeback, std::optional<ByteRange> eno
       admission_.OnLeaseGranted();
       return OkStatus();
     }
-  } while (backoff.Sleep(deadline));
+  } while (context_.lease_backoffs->Sleep(id(), backoff, deadline));
   return Status::Error(ErrorCode::kDeadlineExceeded,
                        "timed out waiting for other mounts that are writing to inode {}", id());
 }

@@ -22,6 +22,7 @@
 #include "client/write/file_contents.h"
 #include "client/write/file_references.h"
 #include "client/write/inode_tracker.h"
+#include "client/write/lease_backoffs.h"
 #include "client/write/progress_timer.h"
 #include "client/write/promotion.h"
 #include "client/write/quota_charges.h"
@@ -42,6 +43,7 @@ struct WriteContext {
   Duration background_timeout;  // For work that is retried anyway. Always limited.
   Duration rest_of_append;
   WriteBudget* budget;
+  LeaseBackoffs* lease_backoffs;
   ChunkClient* chunks;
   MetadataClient* metadata;
   AccessTimes* access_times;

@@ -1,8 +1,11 @@
 // What a mount does with leases, and what it pays when it is alone.
 #include <sys/stat.h>
 
+#include <atomic>
 #include <thread>
+#include <vector>
 
+#include "cairn/v1/diagnosis.pb.h"
 #include "tests/client/fake_kernel.h"
 #include "tests/client/mount_fixture.h"
 
@@ -199,6 +202,37 @@ TEST_F(LeasedTest, OnlyAWriterBuffers) {
   EXPECT_TRUE(Write(file, 0, "second").ok());
   EXPECT_EQ(cluster_.script().Count(v1::METADATA_EXTEND), 1u);
   Close(std::move(file));
+}
+
+// Each lease is recalled before its reply arrives, so the leader sees no request that waits.
+TEST_F(LeasedTest, AWriteThatBacksOffIsReportedAsWaitingForTheLease) {
+  Close(Create("x"));
+  ASSERT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+  OpenFilePtr file = Open(inode_).file;
+  cluster_.script().Add({v1::METADATA_EXTEND, OkStatus(), true, true, 0});
+  std::jthread writer([&] { EXPECT_TRUE(Write(file, 0, "late").ok()); });
+  v1::MountReport report;
+  std::atomic<bool> is_observed{false};
+  std::jthread observer([&] {
+    mount_->ObserveServers({.interval = std::chrono::seconds(2),
+                            .on_begin = [] {},
+                            .on_end = [] { return std::vector<InodeId>(); }},
+                           report);
+    is_observed = true;
+  });
+  while (!is_observed && cluster_.script().AwaitHeld(1)) {
+    EXPECT_TRUE(cluster_.metadata().Recall(inode_, v1::LEASE_NONE));
+    cluster_.script().LetGo();
+  }
+  cluster_.script().Clear();
+  cluster_.script().LetGo();
+  observer.join();
+  writer.join();
+  Close(std::move(file));
+
+  ASSERT_EQ(report.cluster().leases_size(), 1) << report.DebugString();
+  EXPECT_EQ(report.cluster().leases(0).inode(), inode_.value);
+  EXPECT_GT(report.cluster().leases(0).time_share(), 0.5);
 }
 
 TEST_F(LeasedTest, ARecallBringsWhatIsBufferedToTheServersFirst) {
