@@ -480,10 +480,12 @@ void FileWriter::DropFrame(const Segment& frame, const Status& cause) {
     }
     RecordLoss(cause);
   }
-  if (frame.end() > contents_.attributes().size() &&
-      intent_.Covers(contents_.ChunkOf(frame.offset))) {
-    NoteFailedWrite(frame.end());  // The frame may have been stored all the same.
-  }
+  // The frame may have been stored all the same, past the size or in a chunk that no row lists.
+  const uint32_t chunk = contents_.ChunkOf(frame.offset);
+  const bool needs_cut = frame.end() > contents_.attributes().size()
+                             ? intent_.Covers(chunk)
+                             : contents_.PresenceOf(chunk) != ChunkPresence::kStored;
+  if (needs_cut) NoteFailedWrite(frame.end());
   commits_.OnFrameLost();
 }
 

@@ -49,8 +49,8 @@ class WriteIntent {
   bool EndWithCommit();
   void CommitAnswered(bool accepted);
 
-  // Bytes before `end` that no commit will cover may be stored past the size. Only a commit that
-  // reports failed_end() can end the intent then, and it has them trimmed.
+  // Bytes before `end` that no commit will cover may be stored past the size or in a hole. Only a
+  // commit that reports failed_end() can end the intent then, and it has the file cut.
   void OnWriteFailed(uint64_t end);
   void OnTruncated();  // The writer has chosen the size, so nothing is missing any more.
   std::optional<uint64_t> failed_end() const { return tainted_ ? std::nullopt : failed_end_; }

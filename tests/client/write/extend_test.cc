@@ -188,6 +188,67 @@ TEST_F(RuleL5, AFrameThatFailedIsCutWhenTheFileIsClosed) {
   EXPECT_EQ(Generation(), generation + 1);
 }
 
+// No reservation names the chunk of a write into a hole, and no commit lists it if the write fails.
+class RuleL5InHoles : public MountTest {
+ protected:
+  static constexpr size_t kHoleBytes = 24 << 10;
+
+  // The file has never been cut, because the row of a cut would name its first chunk.
+  OpenFilePtr OpenHole() {
+    OpenFilePtr file = Create("a");
+    Truncate(kHoleBytes);
+    return file;
+  }
+  // The reaper removes only the chunks that a released inode lists.
+  void ExpectChunkAwaitsReaper() {
+    ASSERT_TRUE(cluster_.chunks().Bytes(inode_.value, 0).starts_with(Pattern(kHoleBytes)));
+    v1::InodeRecord inode;
+    ASSERT_TRUE(Within(std::chrono::seconds(20), [&] {
+      inode = cluster_.metadata().Inode(inode_);
+      return !inode.has_attributes() || inode.is_released();
+    }));
+    ASSERT_EQ(inode.file().runs_size(), 1);
+    EXPECT_EQ(inode.file().runs(0).first(), 0u);
+  }
+};
+
+TEST_F(RuleL5InHoles, TheChunkOfAFrameThatFailedIsRemovedWithTheFile) {
+  OpenFilePtr file = OpenHole();
+  cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kNoSpace, "scripted"), true, false, 1});
+  ASSERT_TRUE(Write(file, 0, Pattern(kHoleBytes)).ok());
+  ExpectCode(mount_->Fsync(file), ErrorCode::kNoSpace);
+  ASSERT_TRUE(mount_->Unlink(who_, kRootInode, "a").ok());
+  Close(std::move(file));
+  ExpectChunkAwaitsReaper();
+}
+
+// The write is cancelled during an outage, because nobody can read the file any more.
+TEST_F(RuleL5InHoles, TheChunkOfAnAbandonedFrameIsRemovedWithTheFile) {
+  OpenFilePtr file = OpenHole();
+  cluster_.script().Add(
+      {v1::CHUNK_WRITE, Status(ErrorCode::kUnavailable, "scripted"), true, false, 0});
+  ASSERT_TRUE(Write(file, 0, Pattern(kHoleBytes)).ok());
+  Close(std::move(file));
+  ASSERT_TRUE(mount_->Unlink(who_, kRootInode, "a").ok());
+  ASSERT_TRUE(cluster_.script().AwaitCount(v1::CHUNK_WRITE, 2));
+  ExpectChunkAwaitsReaper();
+}
+
+TEST_F(RuleL5InHoles, TheChunkOfADeadMountIsRemovedWithTheFile) {
+  OpenFilePtr file = OpenHole();
+  ASSERT_TRUE(mount_->Unlink(who_, kRootInode, "a").ok());
+  cluster_.script().Add(
+      {v1::METADATA_COMMIT_WRITE, Status(ErrorCode::kUnavailable, "scripted"), false, false, 0});
+  ASSERT_TRUE(Write(file, 0, Pattern(kHoleBytes)).ok());
+  ASSERT_TRUE(mount_->Flush(file).ok());
+  ASSERT_TRUE(Within(std::chrono::seconds(20),
+                     [&] { return !cluster_.chunks().Bytes(inode_.value, 0).empty(); }));
+  cluster_.metadata().DropSessions();
+  cluster_.script().Clear();
+  ExpectChunkAwaitsReaper();
+  mount_->Release(file);
+}
+
 class RuleL5AtVersion3 : public ExtendTest {
  protected:
   RuleL5AtVersion3() : ExtendTest({.cluster_version = 3}) {}
