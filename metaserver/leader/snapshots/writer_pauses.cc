@@ -15,6 +15,8 @@ namespace {
 constexpr Duration kLookAtRecalls = std::chrono::milliseconds(3);
 // The writers that have waited get so much time between two tries.
 constexpr Duration kRestBetweenPauses = std::chrono::milliseconds(500);
+// A mount that has just resumed or reconnected looks silent until it listens again.
+constexpr Duration kRestAfterSilence = std::chrono::seconds(1);
 // A mount whose link has slowed down can need minutes for what it has buffered. The other writers
 // then get longer breaks, and no pause comes near their timeout.
 constexpr Duration kBacklogPatience = std::chrono::minutes(10);
@@ -62,15 +64,21 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
     const Result<std::set<SessionId>> holders = Recall();
     if (!holders) return GiveUp(holders.error());
     if (holders->empty()) return is_sealed_ ? done_(std::move(quiet_)) : Seal();
-    for (const SessionId holder : *holders) {
-      if (IsSilent(holder)) return GiveUp(Blame(holder, "is unresponsive"));
-    }
     if (std::exchange(is_sealed_, false)) quiet_.pause->SetStage(WriteGate::Stage::kRecalling);
+    for (const SessionId holder : *holders) {
+      if (IsSilent(holder)) return OnSilence(holder);
+    }
     const BootTime now = parts_.clock.Now();
     if (now < try_ends_) {
       return parts_.loop.RunAfter(kLookAtRecalls, [self = shared_from_this()] { self->Look(); });
     }
     RetryLater(*holders, now);
+  }
+
+  void OnSilence(SessionId holder) {
+    if (std::exchange(has_met_silence_, true)) return GiveUp(Blame(holder, "is unresponsive"));
+    deadline_ = deadline_ + kRestAfterSilence;
+    RetryAfter(kRestAfterSilence);
   }
 
   void RetryLater(const std::set<SessionId>& holders, BootTime now) {
@@ -84,6 +92,10 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
       rest = kRestDuringBacklog;
       deadline_ = now + rest + length_;
     }
+    RetryAfter(rest);
+  }
+
+  void RetryAfter(Duration rest) {
     EndTry();
     parts_.loop.RunAfter(rest, [self = shared_from_this()] { self->BeginTry(); });
   }
@@ -154,6 +166,7 @@ class PauseRun : public std::enable_shared_from_this<PauseRun> {
   Duration length_ = kFirstPause;
   BootTime try_ends_;
   bool is_sealed_ = false;
+  bool has_met_silence_ = false;
 };
 
 }  // namespace

@@ -71,6 +71,18 @@ TEST_F(SnapshotTakerTest, ASilentWriterIsNamedAndKeepsItsSession) {
   EXPECT_TRUE(SendCreate("g", MakeDirectory("inner", tree_), other_)->answered());
 }
 
+TEST_F(SnapshotTakerTest, AWriterThatHasJustResumedGetsTimeToListenWhileOthersGoOn) {
+  Write("f");
+  silent_.insert(mount_);
+  Pass(timing::kMountLeaseEnded);
+  const Call take = SendTake("a");
+  Pass({});
+  EXPECT_TRUE(SendCreate("g", MakeDirectory("inner", tree_), other_)->answered());
+  Pass(200ms);
+  silent_.clear();
+  EXPECT_EQ(CodeOf(Await<v1::SnapshotInfo>(take)), Code::kOk);
+}
+
 TEST_F(SnapshotTakerTest, ASilentDelegateKeepsItsSessionUntilAnotherMountNeedsItsDirectory) {
   ASSERT_EQ(Submit(Acquisition(tree_))->granted_size(), 1);
   silent_.insert(mount_);
