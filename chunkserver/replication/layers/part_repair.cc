@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "chunkserver/replication/core/chunk_difference.h"
 #include "chunkserver/replication/core/seeded_bug.h"
 #include "chunkserver/replication/core/wire.h"
 #include "common/crc32c.h"
@@ -47,7 +48,9 @@ Status PartRepair::Install(const GroupRow& row, const ChunkGatePtr& gate, BlockI
   if (gate->WasRemovedFor(install.info.generation)) return OkStatus();
   ChunkStore& store = parts_.disk.store();
   ASSIGN_OR_RETURN(const std::optional<ChunkInfo> before, store.Info(id));
-  install.info.version = before ? before->version : ChunkVersion{row.epoch, 0};
+  // An interrupted move can have left half a copy. Peering would drop a part with that version.
+  const bool has_version = before && !IsHalfCopy(*before);
+  install.info.version = has_version ? before->version : ChunkVersion{row.epoch, 0};
   const Status installed = store.InstallBlocks(install);
   parts_.disk.StopIfFailed(installed);
   RETURN_IF_ERROR(installed);
@@ -71,7 +74,7 @@ Result<uint64_t> PartRepair::DecodeAndInstall(const GroupRow& row, ChunkId part,
   const Payload tail = number < code.data_parts ? Payload() : manifest->Serialize();
   const std::vector<bool> present = BlocksOfPart(*manifest, code, number, tail.size());
   ASSIGN_OR_RETURN(const std::optional<ChunkBlocks> own, parts_.disk.store().Blocks(part));
-  if (scope == Scope::kUnlessComplete && own && own->present == present &&
+  if (scope == Scope::kUnlessComplete && own && !IsHalfCopy(own->info) && own->present == present &&
       std::ranges::count(own->suspect, true) == 0) {
     return 0;
   }

@@ -1,5 +1,7 @@
 #include "chunkserver/replication/layers/part_repair.h"
 
+#include "chunkserver/replication/core/chunk_difference.h"
+#include "common/crc32c.h"
 #include "tests/chunkserver/replication/move_fixture.h"
 
 namespace cairn {
@@ -102,6 +104,30 @@ TEST_P(PartRebuildTest, ANewMemberDecodesItsPartsFromFourOthersBeforeItServes) {
   }));
   cluster_.CutPower(MoveCluster::kSpare);
   EXPECT_EQ(digests(), before);
+}
+
+// Peering drops a part that is marked as half a copy, so the rebuild must not keep the mark.
+TEST_P(PartRebuildTest, APartThatAnInterruptedMoveHasLeftBecomesWhole) {
+  const uint32_t part = GetParam();
+  const ChunkId id = MoveCluster::PartId(kLayer, part);
+  cluster_.PutCoded(kLayer, bytes_);
+  const std::string before = cluster_.DigestOfPart(kLayer, part);
+  const std::string block = Block('a');
+  BlockInstall half;
+  half.info = *ValueOf(cluster_.store(cluster_.ServerOfPart(part)).Info(id));
+  half.info.version = {};
+  half.chunk_size = half.info.chunk_size;
+  half.group = RowOf(part)->id;
+  half.data = std::as_bytes(std::span(block));
+  const std::vector<uint32_t> crcs{Crc32c(half.data)};
+  half.crcs = crcs;
+  ChunkStore& spare = cluster_.store(MoveCluster::kSpare);
+  ASSERT_TRUE(spare.InstallBlocks(half).ok());
+
+  cluster_.RebuildOnSpare(part);
+  ASSERT_TRUE(Eventually([&] { return cluster_.IsActivated(RowOf(part)->id); }));
+  EXPECT_EQ(cluster_.DigestOfPart(kLayer, part), before);
+  EXPECT_FALSE(IsHalfCopy(*ValueOf(spare.Info(id))));
 }
 
 INSTANTIATE_TEST_SUITE_P(DataAndParity, PartRebuildTest, testing::Values(1U, 4U));
