@@ -130,8 +130,9 @@ GroupStanding MovePlan::Assess(const v1::PlacementGroup& group) const {
 void MovePlan::CountCopiesUnderWay(const v1::PlacementGroup& group) {
   const v1::Member* primary = PrimaryOf(group);
   if (const v1::Member* rebuilder = FindRebuilder(group)) return CountRebuild(group, *rebuilder);
+  if (primary == nullptr || !MayServe(*primary, TargetOf(primary->server()).view)) return;
   for (const v1::Member& member : group.members()) {
-    if (member.state() != v1::MEMBER_SYNCING || primary == nullptr) continue;
+    if (member.state() != v1::MEMBER_SYNCING) continue;
     const ServerView& view = TargetOf(member.server()).view;
     if (view.presence == ServerView::Presence::kGone || view.ailing()) continue;
     if (!TargetOf(primary->server()).view.hung) ++traffic_[ServerId(member.server())].copies_in;

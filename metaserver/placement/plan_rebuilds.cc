@@ -13,14 +13,16 @@ namespace {
 // Each rebuild reads from k other disks at once.
 constexpr uint32_t kRebuildsPerDisk = 4;
 
+bool WasActivated(const v1::PlacementGroup& group, const v1::Member& member) {
+  return std::ranges::contains(group.activated(), member.server(), &v1::Member::server);
+}
+
 // Disks that were found damaged rebuild in place. If they are too many for that, they have to serve
 // what they have left.
 bool EndHopelessRebuild(MovePlan& plan, const v1::PlacementGroup& group) {
   const auto is_in_place = [](const v1::PlacementGroup* each) {
     const v1::Member* rebuilder = FindRebuilder(*each);
-    return rebuilder != nullptr && std::ranges::any_of(each->activated(), [&](const auto& member) {
-             return member.server() == rebuilder->server();
-           });
+    return rebuilder != nullptr && WasActivated(*each, *rebuilder);
   };
   if (!is_in_place(&group)) return false;
   const ClusterShape& shape = plan.shape();
@@ -57,11 +59,22 @@ v1::PlacementGroup WithRebuilder(const v1::PlacementGroup& group, const Placemen
   return next;
 }
 
+// A member cannot become the rebuilder, and the target of a move may be the only suitable disk.
+void CancelMove(MovePlan& plan, const v1::PlacementGroup& group) {
+  v1::PlacementGroup next = group;
+  next.clear_members();
+  for (const v1::Member& member : group.members()) {
+    const bool is_target = member.state() == v1::MEMBER_SYNCING && !WasActivated(group, member);
+    if (!is_target) *next.add_members() = member;
+  }
+  if (next.members_size() < group.members_size()) plan.Change(group, std::move(next));
+}
+
 void Rebuild(MovePlan& plan, const v1::PlacementGroup& group,
              std::map<ServerId, uint32_t>& stalled) {
   const auto suits = [&](const PlacementTarget& disk) { return disk.view.reliable(); };
   const PlacementTarget* disk = plan.ChooseRepairTarget(group, suits).disk;
-  if (disk == nullptr) return;
+  if (disk == nullptr) return CancelMove(plan, group);
   if (plan.TrafficOf(disk->id).copies_in >= kRebuildsPerDisk + stalled[disk->id]) {
     return plan.QueueRepair(group, disk->id);
   }

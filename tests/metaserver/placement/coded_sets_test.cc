@@ -67,6 +67,33 @@ class CodedSetsTest : public ::testing::Test {
     disk(number).silence = silence;
   }
 
+  // Begins the moves of one plan, and finishes none.
+  void BeginMoves() {
+    const std::vector<v1::PlacementGroup> updates = PlanMoves(shape_, MovePolicy());
+    ASSERT_FALSE(updates.empty());
+    for (const v1::PlacementGroup& group : updates) groups_.Put(PgId(group.id()), group);
+  }
+
+  // Ends the moves whose source and target both answer.
+  void FinishMoves() {
+    for (uint32_t id = 1; id <= pool().group_count(); ++id) {
+      const v1::PlacementGroup group = groups_.at(PgId(id));
+      const v1::Member& last = *group.members().rbegin();
+      const ServerView& view = disk(last.server()).view;
+      if (last.state() != v1::MEMBER_SYNCING || !view.answers()) continue;
+      if (FindPartHolder(group, ViewsOf(shape_)) == nullptr) continue;
+      groups_.Put(PgId(id), PlanActivation(group, ServerId(last.server()), view));
+    }
+  }
+
+  int CountGroupsWithoutHolder() const {
+    int count = 0;
+    for (const auto& [id, group] : groups_) {
+      count += FindPartHolder(group, ViewsOf(shape_)) == nullptr ? 1 : 0;
+    }
+    return count;
+  }
+
   // Returns the number of rebuilds.
   int Settle(bool is_spread = true) {
     int rebuilds = 0;
@@ -158,6 +185,46 @@ TEST_F(CodedSetsTest, ADiskIsRebuiltOnItsOwnHost) {
   Lose(1);
   EXPECT_GT(Settle(), 0);
   EXPECT_EQ(Tolerance(), "1/1");
+}
+
+TEST_F(CodedSetsTest, MovesFromALostDiskDoNotHoldUpItsRebuild) {
+  AddDisks(3, 2);
+  CreateSets();
+  AddDisk(7, 0);
+  AddDisk(8, 0);
+  BeginMoves();
+  Lose(1);
+  Lose(2);
+  Settle();
+  EXPECT_EQ(CountGroupsWithoutHolder(), 0);
+}
+
+TEST_F(CodedSetsTest, TheTargetOfAnInterruptedMoveRebuildsIfNoOtherDiskMay) {
+  AddDisks(3, 2);
+  CreateSets();
+  disk(1).draining = true;
+  BeginMoves();
+  Lose(1);
+  Settle();
+  EXPECT_EQ(CountGroupsWithoutHolder(), 0);
+}
+
+TEST_F(CodedSetsTest, AnyTwoDisksThatFailDuringMovesAreRebuilt) {
+  for (uint32_t seed = 0; seed < 40; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    shape_.targets = {};
+    groups_ = {};
+    const uint32_t hosts = 3 + (seed % 2);
+    AddDisks(hosts, 2);
+    CreateSets();
+    for (uint32_t host = 0; host < hosts; ++host) AddDisk((2 * hosts) + 1 + host, host);
+    BeginMoves();
+    for (int loss = 0; loss < 2; ++loss) Lose(1 + (random() % shape_.targets.size()));
+    FinishMoves();
+    Settle();
+    EXPECT_EQ(CountGroupsWithoutHolder(), 0);
+  }
 }
 
 TEST_F(CodedSetsTest, SixHostsHealAndThenSurviveOnlyOneMore) {
