@@ -209,7 +209,7 @@ TEST_F(CodedSetsTest, TheTargetOfAnInterruptedMoveRebuildsIfNoOtherDiskMay) {
   EXPECT_EQ(CountGroupsWithoutHolder(), 0);
 }
 
-TEST_F(CodedSetsTest, AnyTwoDisksThatFailDuringMovesAreRebuilt) {
+TEST_F(CodedSetsTest, RandomDisksThatFailDuringMovesAreRebuilt) {
   for (uint32_t seed = 0; seed < 40; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937 random(seed);
