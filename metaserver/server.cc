@@ -219,7 +219,7 @@ Status RunningMetaserver::StopServing() {
 
 Status RunningMetaserver::Stop() {
   // Somebody else leads before this one goes: nobody has to wait for an election.
-  node().LeaveOffice(Deadline::After(kLeaveTime));
+  node().LeaveOffice(kLeaveTime);
   RETURN_IF_ERROR(StopServing());  // or the next start would trust what may not be on disk
   LOG_INFO("metaserver stopped");
   return directory().MarkCleanStop();

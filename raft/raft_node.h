@@ -86,8 +86,9 @@ class RaftNode final : public ReplicatedLog, private raft::LogReader {
   bool LeaseHolds(Term term) const override;
   void ConfirmLeadership(Term term, std::function<void(bool leads)> done) override;
   void HandOver() override { (void)TransferLeadership(ServerId()); }
-  // Hands over, and waits until another one leads, or nobody does in time.
-  void LeaveOffice(Deadline deadline);
+  // Hands over, and waits until another one leads, or nobody does within `patience`. Before that it
+  // waits for members that have just started, if there are no others.
+  void LeaveOffice(Duration patience);
   // Answers whoever waits, and refuses what comes from now on; the rest of Stop() comes later.
   void Refuse();
   void Stop() override;

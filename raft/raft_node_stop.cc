@@ -1,6 +1,7 @@
 // How a member ends: in order, handing over first, or because its disk cannot be trusted any more.
 #include <utility>
 
+#include "absl/time/clock.h"
 #include "common/await.h"
 #include "common/logging.h"
 #include "raft/raft_node.h"
@@ -34,8 +35,14 @@ void RaftNode::LetGo(Waiting waiting, const Status& reason) {
   for (auto& [id, done] : waiting.reads) done(false);
 }
 
-void RaftNode::LeaveOffice(Deadline deadline) {
-  const Status begun = TransferLeadership(ServerId());
+void RaftNode::LeaveOffice(Duration patience) {
+  // Members that have just started may not campaign yet (rule M6). This one serves meanwhile.
+  const Deadline all_may_campaign = Deadline::After(2 * raft::CoreOptions().election_max);
+  Status begun = TransferLeadership(ServerId());
+  while (begun.code() == ErrorCode::kUnavailable && !all_may_campaign.Passed()) {
+    absl::SleepFor(absl::Milliseconds(20));
+    begun = TransferLeadership(ServerId());
+  }
   if (begun.code() == ErrorCode::kNotLeader) return;
   if (!begun.ok() && begun.code() != ErrorCode::kBusy) {
     LOG_INFO("cannot transfer leadership reason={}", begun);
@@ -46,7 +53,7 @@ void RaftNode::LeaveOffice(Deadline deadline) {
     // Whoever is to lead may need this member's vote.
     return (leading_term_ == Term() && core_->leader() != ServerId()) || !failure_.ok();
   };
-  if (!AwaitUntil(mu_, absl::Condition(&left), deadline)) {
+  if (!AwaitUntil(mu_, absl::Condition(&left), Deadline::After(patience))) {
     LOG_WARN("leadership transfer timed out");
   }
 }

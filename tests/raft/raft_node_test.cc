@@ -126,7 +126,7 @@ TEST(RaftNodeTest, WhoLeavesHandsOverFirst) {
   group.StartAll();
   group.Say("one");
   const int old = group.Leader();
-  group.node(old).LeaveOffice(Deadline::After(std::chrono::seconds(20)));
+  group.node(old).LeaveOffice(std::chrono::seconds(20));
   const raft::CoreStatus left = group.node(old).Describe().core;
   EXPECT_NE(left.leader, ServerId());
   EXPECT_NE(left.leader, ServerId(static_cast<uint32_t>(old)));
@@ -134,12 +134,28 @@ TEST(RaftNodeTest, WhoLeavesHandsOverFirst) {
   group.Say("two");
 }
 
+TEST(RaftNodeTest, ALeaderThatStopsWaitsForMembersThatHaveJustStarted) {
+  NodeGroup group(3);
+  group.StartAll();
+  group.Say("one");
+  const int old = group.Leader();
+  for (int member = 1; member <= 3; ++member) {
+    if (member == old) continue;
+    group.Stop(member);
+    group.Start(member);
+  }
+  group.Say("two");
+  group.AwaitWords({"one", "two"});
+  group.node(old).LeaveOffice(std::chrono::seconds(20));
+  EXPECT_NE(group.node(old).Describe().core.leader, ServerId(static_cast<uint32_t>(old)));
+}
+
 TEST(RaftNodeTest, WhoIsAloneLeavesWithoutWaiting) {
   NodeGroup group(1);
   group.StartAll();
   group.Say("one");
   const Deadline patience = Deadline::After(std::chrono::seconds(60));
-  group.node(1).LeaveOffice(patience);
+  group.node(1).LeaveOffice(patience.Left());
   EXPECT_GT(patience.Left(), std::chrono::seconds(30));
   // There is nobody to lead in its place.
   EXPECT_NE(group.node(1).ServingTerm(), Term());
