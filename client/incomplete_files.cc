@@ -3,10 +3,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "client/metadata/conversions.h"
 #include "client/metadata_operations.h"
+#include "common/await.h"
 #include "common/cluster_version.h"
 #include "common/logging.h"
 #include "common/mount_request.h"
@@ -97,19 +99,43 @@ Status IncompleteFiles::StoreMarkOfCommit(LossLog::PendingMark pending, Deadline
   return StoreMark(pending, deadline);
 }
 
-Status IncompleteFiles::StoreMarks(Deadline deadline, const FileFilter& filter) {
+Status IncompleteFiles::StorePendingMark(InodeId file, Deadline deadline) {
   LossLog& losses = mount_.session.losses();
-  for (const LossLog::PendingMark& pending : losses.ListPendingMarks()) {
+  // Another thread may have stored it since it was listed, and a user may have accepted the file.
+  const std::optional<LossLog::PendingMark> pending = losses.FindPendingMark(file);
+  if (!pending) return OkStatus();
+  Status stored =
+      pending->commit ? StoreMarkOfCommit(*pending, deadline) : StoreMark(*pending, deadline);
+  if (stored.ok()) stored = mount_.metadata.delegation().Flush(deadline);
+  if (MayRetryUnchanged(stored.code()) || stored.code() == ErrorCode::kCancelled) return stored;
+  if (!stored.ok())
+    LOG_INFO("could not mark file as incomplete inode={} cause=\"{}\"", file, stored);
+  losses.OnMarkAnswered(*pending, stored.ok());
+  return OkStatus();
+}
+
+Status IncompleteFiles::StoreMarks(Deadline deadline, const FileFilter& filter) {
+  for (const LossLog::PendingMark& pending : mount_.session.losses().ListPendingMarks()) {
     if (!filter(pending.file)) continue;
-    Status stored =
-        pending.commit ? StoreMarkOfCommit(pending, deadline) : StoreMark(pending, deadline);
-    if (stored.ok()) stored = mount_.metadata.delegation().Flush(deadline);
-    if (MayRetryUnchanged(stored.code()) || stored.code() == ErrorCode::kCancelled) return stored;
-    if (!stored.ok())
-      LOG_INFO("could not mark file as incomplete inode={} cause=\"{}\"", pending.file, stored);
-    losses.OnMarkAnswered(pending, stored.ok());
+    {
+      absl::MutexLock lock(&mu_);
+      marks_in_flight_.insert(pending.file);
+    }
+    const Status stored = StorePendingMark(pending.file, deadline);
+    absl::MutexLock lock(&mu_);
+    marks_in_flight_.erase(marks_in_flight_.find(pending.file));
+    RETURN_IF_ERROR(stored);
   }
   return OkStatus();
+}
+
+Status IncompleteFiles::AwaitMarksInFlight(InodeId file) {
+  absl::MutexLock lock(&mu_);
+  const auto have_ended = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return !marks_in_flight_.contains(file);
+  };
+  if (AwaitUntil(mu_, have_ended, Deadline::After(mount_.options.timeout))) return OkStatus();
+  return {ErrorCode::kDeadlineExceeded, "timed out recording lost writes"};
 }
 
 Status IncompleteFiles::Mark(const std::vector<InodeId>& files) {
@@ -276,6 +302,7 @@ Result<LostFiles> IncompleteFiles::FindAtOrBelow(const Identity& who, InodeId to
 
 Status IncompleteFiles::Accept(const Identity& who, InodeId file) {
   RETURN_IF_ERROR(CheckNotInSnapshot(file));
+  RETURN_IF_ERROR(AwaitMarksInFlight(file));  // A late one would undo the acceptance.
   ASSIGN_OR_RETURN(MetadataClient admitted, mount_.Admit(who));
   v1::SetAttributesRequest request;
   request.set_inode(file.value);

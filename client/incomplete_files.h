@@ -4,9 +4,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "cairn/v1/files.pb.h"
 #include "client/mount_parts.h"
 #include "client/unsynced_files.h"
@@ -51,6 +53,8 @@ class IncompleteFiles {
 
   Status StoreMark(const LossLog::PendingMark& pending, Deadline deadline);
   Status StoreMarkOfCommit(LossLog::PendingMark pending, Deadline deadline);
+  Status StorePendingMark(InodeId file, Deadline deadline);
+  Status AwaitMarksInFlight(InodeId file);
   Status Change(MetadataClient& metadata, const Identity& who, v1::SetAttributesRequest request);
   void StoreHistory(const v1::SetXattrRequest& request);
   void LearnOwnChange(const v1::EntryResponse& entry);
@@ -63,6 +67,8 @@ class IncompleteFiles {
 
   const MountParts& mount_;
   MountedFileSystem& files_;
+  absl::Mutex mu_;
+  std::multiset<InodeId> marks_in_flight_ ABSL_GUARDED_BY(mu_);
   std::atomic<bool> is_storing_{false};
   std::atomic<int> pending_histories_{0};
   ThreadPool pool_{"client-marks"};

@@ -51,6 +51,13 @@ std::vector<LossLog::PendingMark> LossLog::ListPendingMarks() const {
   return marks;
 }
 
+std::optional<LossLog::PendingMark> LossLog::FindPendingMark(InodeId file) const {
+  absl::MutexLock lock(&mu_);
+  const auto listed = pending_marks_.find(file);
+  if (listed == pending_marks_.end()) return std::nullopt;
+  return listed->second;
+}
+
 void LossLog::OnMarkAnswered(const PendingMark& pending, bool is_stored) {
   absl::MutexLock lock(&mu_);
   const auto listed = pending_marks_.find(pending.file);

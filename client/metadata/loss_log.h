@@ -49,6 +49,7 @@ class LossLog {
                    std::optional<v1::LossMark> mark = std::nullopt,
                    std::vector<uint32_t> users = {}, bool is_news = false);
   std::vector<PendingMark> ListPendingMarks() const;
+  std::optional<PendingMark> FindPendingMark(InodeId file) const;
   void OnMarkAnswered(const PendingMark& pending, bool is_stored);
   // Queued changes of these inodes are lost. The caller logs their paths and fails their fsyncs.
   void RecordChanges(const std::vector<InodeId>& inodes, const std::vector<std::string>& paths,

@@ -1,8 +1,10 @@
 // Syncing a directory, syncing a whole mount, and the sync in the background.
 #include "client/write_back.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <future>
 #include <string>
 #include <thread>
 #include <vector>
@@ -303,6 +305,38 @@ TEST_F(WriteBackTest, ADroppedWriteMarksItsFileUntilThatIsRewritten) {
   EXPECT_TRUE(cluster_.metadata().Inode(inode_).attributes().is_incomplete());
   Close(ValueOf(mount_->Open(who_, inode_, O_WRONLY | O_TRUNC)).file);
   EXPECT_EQ(ValueOf(mount_->SyncAtOrBelow(who_, inode_, kPatience)).count, 0U);
+}
+
+TEST_F(WriteBackTest, AnAcceptedFileIsNotMarkedAgainInTheBackground) {
+  MountWithoutDelegations();
+  cluster_.script().Add({.method = v1::METADATA_SET_ATTRIBUTES, .status = {}, .hold = true});
+  std::vector<InodeId> files;
+  for (const char* name : {"a", "b"}) {
+    cluster_.script().Add({v1::CHUNK_WRITE, Status(ErrorCode::kIoError, "scripted")});
+    const OpenFilePtr file = WriteIn(kRootInode, name);
+    ExpectCode(mount_->Fsync(file), ErrorCode::kIoError);
+    files.push_back(inode_);
+    Close(file);
+  }
+  ASSERT_TRUE(cluster_.script().AwaitHeld(1));  // The background has listed both and sent one.
+  std::vector<std::future<Status>> acceptances;
+  for (const InodeId file : files) {
+    EXPECT_EQ(ValueOf(mount_->SyncAtOrBelow(who_, file, kPatience)).count, 1U);
+    acceptances.push_back(
+        std::async([this, file] { return mount_->AcceptIncomplete(who_, file); }));
+  }
+  const auto is_waiting = [](const std::future<Status>& acceptance) {
+    return acceptance.wait_for(std::chrono::milliseconds(100)) == std::future_status::timeout;
+  };
+  EXPECT_GE(std::ranges::count_if(acceptances, is_waiting), 1)
+      << "a mark that is in flight could arrive after the acceptance";
+  cluster_.script().LetGo();
+  for (std::future<Status>& acceptance : acceptances) RequireOk(acceptance.get());
+  const auto is_marked = [&](InodeId file) {
+    return cluster_.metadata().Inode(file).attributes().is_incomplete();
+  };
+  EXPECT_FALSE(Within(std::chrono::milliseconds(300),
+                      [&] { return std::ranges::any_of(files, is_marked); }));
 }
 
 // `sort -o` empties its output in this way.
