@@ -114,11 +114,11 @@ void FrameTransport::Send(raft::Message message) {
     if (!peer->answers) return peer->changed.Signal();
     peer->sending = true;
   }
-  Drain(*peer);
+  Drain(*peer, /*may_block=*/false);
 }
 
 // REQUIRES: `sending` was set by this thread.
-void FrameTransport::Drain(Peer& peer) {
+void FrameTransport::Drain(Peer& peer, bool may_block) {
   for (;;) {
     raft::Message message;
     std::shared_ptr<Channel> channel;
@@ -127,6 +127,10 @@ void FrameTransport::Drain(Peer& peer) {
       if (peer.queue.empty() || peer.stopping) {
         peer.sending = false;
         return;
+      }
+      if (!may_block && !peer.answers) {  // The next connect can take seconds.
+        peer.sending = false;
+        return peer.changed.Signal();
       }
       message = std::move(peer.queue.front());
       peer.queue.pop_front();
@@ -145,7 +149,7 @@ void FrameTransport::Run(Peer& peer) {
       if (peer.stopping) return;
       peer.sending = true;
     }
-    Drain(peer);
+    Drain(peer, /*may_block=*/true);
   }
 }
 

@@ -38,7 +38,7 @@ class FrameTransport final : public RaftTransport {
 
  private:
   struct Peer;
-  void Drain(Peer& peer);
+  void Drain(Peer& peer, bool may_block);
   void SendNow(Peer& peer, Channel& channel, raft::Message message);
   void Answered(Peer& peer, const Result<RawReply>& reply);
   void Run(Peer& peer);

@@ -25,6 +25,9 @@ constexpr Duration kFirstBackOff = std::chrono::milliseconds(100);
 constexpr Duration kLongestBackOff = std::chrono::milliseconds(500);
 // A connect that took so long and failed says something about the server, not about a hasty caller.
 constexpr Duration kLongEnough = std::chrono::seconds(1);
+// After a failure, a shorter connect_timeout is extended to this for the TLS handshake. Otherwise a
+// busy or distant server would never be reached.
+constexpr Duration kSlowHandshakeTime = std::chrono::seconds(2);
 
 class FrameChannel final : public Channel, public std::enable_shared_from_this<FrameChannel> {
  public:
@@ -146,7 +149,8 @@ class FrameChannel final : public Channel, public std::enable_shared_from_this<F
   Status AwaitQueued(Deadline deadline);
   void Forget(const ConnectionPointer& broken);
   Result<ConnectionPointer> Connect(Deadline deadline);
-  Result<ConnectionPointer> TryToConnect(Deadline deadline);
+  Result<ConnectionPointer> TryToConnect(Deadline deadline, Duration handshake_grace);
+  Duration HandshakeGrace(Deadline deadline) const;
   Status ConnectFault(Deadline deadline);
   void WatchIdleness() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void CloseIfIdle();
@@ -279,10 +283,18 @@ void FrameChannel::Forget(const ConnectionPointer& broken) {
   connection_ = nullptr;
 }
 
-Result<FrameChannel::ConnectionPointer> FrameChannel::TryToConnect(Deadline deadline) {
+Duration FrameChannel::HandshakeGrace(Deadline deadline) const {
+  absl::MutexLock lock(&mu_);
+  const bool has_failed = back_off_ != kFirstBackOff;
+  const Duration grace = std::min(kSlowHandshakeTime, deadline.Left()) - options_.connect_timeout;
+  return has_failed ? std::max(grace, Duration::zero()) : Duration::zero();
+}
+
+Result<FrameChannel::ConnectionPointer> FrameChannel::TryToConnect(Deadline deadline,
+                                                                   Duration handshake_grace) {
   RETURN_IF_ERROR(ConnectFault(deadline));
-  ASSIGN_OR_RETURN(auto stream,
-                   Dial(address_, options_.tls.get(), options_.resolver, deadline));
+  ASSIGN_OR_RETURN(auto stream, Dial(address_, options_.tls.get(), options_.resolver, deadline,
+                                     handshake_grace));
   if (stream->tls_peer().speaks_grpc) {
     // An address from the cluster map is not a mistake: the port may have passed to another server.
     const bool from_map = options_.hello.wanted_server() != 0;
@@ -309,8 +321,8 @@ Result<FrameChannel::ConnectionPointer> FrameChannel::Connect(Deadline deadline)
   const BootTime began = SystemClock().Now();
   bool in_a_hurry = deadline.Left() < std::min<Duration>(options_.connect_timeout, kLongEnough);
   bool own_limit = deadline.Left() < options_.connect_timeout;
-  const Result<ConnectionPointer> connection =
-      TryToConnect(own_limit ? deadline : Deadline::After(options_.connect_timeout));
+  const Result<ConnectionPointer> connection = TryToConnect(
+      own_limit ? deadline : Deadline::After(options_.connect_timeout), HandshakeGrace(deadline));
   const bool tells = connection.has_value() || !in_a_hurry || !deadline.Passed();
   if (tells && options_.on_connect) {
     options_.on_connect(address_, internal::StatusOf(connection), began);

@@ -126,10 +126,10 @@ Addresses AddressesOf(const Address& address, const Resolver& resolver, Deadline
 }
 
 Result<std::unique_ptr<Stream>> TryOne(const SocketAddress& address, const TlsContext* tls,
-                                       Deadline deadline) {
+                                       Deadline deadline, Duration handshake_grace) {
   ASSIGN_OR_RETURN(int descriptor, Connect(address, deadline));
   if (tls == nullptr || address.storage.ss_family == AF_UNIX) return Stream::Plain(descriptor);
-  return Secure(descriptor, *tls, deadline);
+  return Secure(descriptor, *tls, Deadline::After(deadline.Left() + handshake_grace));
 }
 
 }  // namespace
@@ -162,13 +162,14 @@ Addresses Resolve(const std::string& host, uint16_t port, Deadline deadline) {
 }
 
 Result<std::unique_ptr<Stream>> Dial(const Address& address, const TlsContext* tls,
-                                     const Resolver& resolver, Deadline deadline) {
+                                     const Resolver& resolver, Deadline deadline,
+                                     Duration handshake_grace) {
   ASSIGN_OR_RETURN(std::vector<SocketAddress> found, AddressesOf(address, resolver, deadline));
   Status last =
       Status::Error(ErrorCode::kUnavailable, "the host name does not resolve to an address");
   for (size_t i = 0; i < found.size(); ++i) {
     auto share = deadline.Left() / static_cast<int64_t>(found.size() - i);
-    auto stream = TryOne(found[i], tls, Deadline::After(share));
+    auto stream = TryOne(found[i], tls, Deadline::After(share), handshake_grace);
     if (stream.has_value()) return stream;
     // A refused certificate says more than another address of the name where nobody listens.
     if (last.code() != ErrorCode::kUnauthenticated) last = stream.error();

@@ -31,9 +31,11 @@ Result<std::vector<SocketAddress>> Resolve(const std::string& host, uint16_t por
 
 // Tries every address of the name in turn, IPv6 and IPv4, each with its share of the time. TLS is
 // never used over UNIX sockets. kUnavailable names the address and the cause of the last failure;
-// kUnauthenticated: the server's certificate is not of our CA.
+// kUnauthenticated: the server's certificate is not of our CA. A server that has accepted the
+// connection may exceed the deadline by `handshake_grace`.
 Result<std::unique_ptr<Stream>> Dial(const Address& address, const TlsContext* tls,
-                                     const Resolver& resolver, Deadline deadline);
+                                     const Resolver& resolver, Deadline deadline,
+                                     Duration handshake_grace = Duration::zero());
 
 // Waits until one of `events` (poll's) or the deadline; the events that came, 0 for none.
 short PollUntil(int descriptor, short events, Deadline deadline);

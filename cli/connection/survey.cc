@@ -167,7 +167,15 @@ Status NobodyAnswers(const Survey& survey) {
 }
 
 Result<Answers> AskBest(AdminClient& client, const Question& question, Deadline deadline) {
+  const bool is_hasty = deadline.Left() <= kSurveyTime;
   Answers answers{TakeSurvey(client, question, deadline)};
+  const auto timed_out = [](const MemberAnswer& answer) {
+    return answer.answered.code() == ErrorCode::kDeadlineExceeded;
+  };
+  // If nobody is in time, the cause may be this host, its link, or the load.
+  if (is_hasty && BestOf(answers.survey) == nullptr &&
+      std::ranges::any_of(answers.survey, timed_out))
+    answers.survey = TakeSurvey(client, question, Deadline::After(kPatientSurveyTime));
   const MemberAnswer* best = BestOf(answers.survey);
   if (best == nullptr) return Fail(client.ExplainSilence(answers.survey));
   RETURN_IF_ERROR(best->answered);

@@ -71,6 +71,7 @@ struct Answers {
   const MemberAnswer& best() const { return survey[best_at]; }
 };
 
+// If nobody answers a short survey in time, it takes a patient one.
 // kUnavailable: nobody answers; else the error of the one that counts most.
 Result<Answers> AskBest(AdminClient& client, const Question& question, Deadline deadline);
 

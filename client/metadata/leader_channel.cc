@@ -20,7 +20,7 @@ constexpr Duration kLongestPatientTry = std::chrono::seconds(25);
 // A server answers FindLeader at once, from memory.
 constexpr Duration kFindLeaderTimeout = std::chrono::milliseconds(200);
 // That timeout doubles this often while nobody answers: on a congested link a connection takes
-// longer.
+// longer. It does so too while the others name a leader that is too slow to answer.
 constexpr int kMaxSilentRounds = 3;
 // A larger batch is not repeated just to find out whether the leader is alive.
 constexpr size_t kMaxCheapRequestBytes = 8U << 10;
@@ -203,6 +203,7 @@ LeaderChannel::ChannelPointer LeaderChannel::AskRound(LeaderFinder::Round round,
                                                       Deadline deadline) {
   ChannelPointer refusing, doubted;
   size_t refusals = 0;
+  const BootTime began = SystemClock().Now();
   while (!deadline.Passed()) {
     std::optional<Address> address;
     {
@@ -223,6 +224,10 @@ LeaderChannel::ChannelPointer LeaderChannel::AskRound(LeaderFinder::Round round,
     if (!learned_) round.asks_hung = true;
   }
   if (round.heard.empty()) silent_rounds_ = std::min(silent_rounds_ + 1, kMaxSilentRounds);
+  const bool lacks_leader =
+      round.named != ServerId{} && !std::ranges::contains(round.heard, round.named);
+  if (lacks_leader && SystemClock().Now() - began >= kFindLeaderTimeout)
+    slow_leader_rounds_ = std::min(slow_leader_rounds_ + 1, kMaxSilentRounds);
   // A mount that was never served does not wait for a silent minority.
   if (!learned_ && round.heard.empty() && 2 * refusals > round.asked.size()) return refusing;
   // If all refuse, the request itself will say what is wrong.
@@ -232,9 +237,10 @@ LeaderChannel::ChannelPointer LeaderChannel::AskRound(LeaderFinder::Round round,
 LeaderChannel::ProbeResult LeaderChannel::Ask(Channel& channel, LeaderFinder::Round& round,
                                               Deadline deadline) {
   const BootTime began = SystemClock().Now();
+  const int doublings = std::max(silent_rounds_.load(), slow_leader_rounds_.load());
   const auto answer = channel.Call<v1::FindLeaderResponse>(
       v1::METADATA_FIND_LEADER, v1::FindLeaderRequest(),
-      AttemptDeadline(deadline, kFindLeaderTimeout * (1 << silent_rounds_)));
+      AttemptDeadline(deadline, kFindLeaderTimeout * (1 << doublings)));
   if (answer.has_value() && on_reached_) ReportReached(*answer);
   absl::MutexLock lock(&mu_);
   if (!answer.has_value()) {
@@ -247,12 +253,14 @@ LeaderChannel::ProbeResult LeaderChannel::Ask(Channel& channel, LeaderFinder::Ro
     if (code == ErrorCode::kUnimplemented) return ProbeResult::kLeads;
     return IsTransient(code) ? ProbeResult::kSilent : ProbeResult::kRefuses;
   }
-  if (SystemClock().Now() - began < kFindLeaderTimeout / 4) silent_rounds_ = 0;
+  const bool is_quick = SystemClock().Now() - began < kFindLeaderTimeout / 4;
+  if (is_quick) silent_rounds_ = 0;
   members_.Heard(channel.address(), *answer);
   round.heard.push_back(ServerId(answer->server()));
   if (answer->leader() != 0) round.named = ServerId(answer->leader());
   const bool leads = answer->leader() != 0 && answer->leader() == answer->server();
   if (leads) leader_answer_ = *answer;
+  if (leads && is_quick) slow_leader_rounds_ = 0;
   return leads ? ProbeResult::kLeads : ProbeResult::kFollows;
 }
 

@@ -109,6 +109,8 @@ class LeaderChannel {
   std::function<void(const Address&)> on_reached_;
   std::atomic<bool> learned_{false};
   std::atomic<int> silent_rounds_{0};  // Rounds without an answer since the last quick one.
+  // Rounds that waited in vain for the named leader, since a leader last answered quickly.
+  std::atomic<int> slow_leader_rounds_{0};
   absl::Mutex mu_;
   LeaderFinder members_ ABSL_GUARDED_BY(mu_);
   v1::FindLeaderResponse leader_answer_ ABSL_GUARDED_BY(mu_);

@@ -1,11 +1,15 @@
 #include "rpc/tls.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
 #include <fstream>
+#include <thread>
 
+#include "rpc/dial.h"
+#include "rpc/listener.h"
 #include "tests/common/require.h"
 #include "tests/rpc/raw_peer.h"
 #include "tests/rpc/rpc_fixture.h"
@@ -184,6 +188,36 @@ TEST_F(TlsTest, AClientThatHasGivenUpCostsNoKeyExchange) {
   constexpr ssize_t kAlertBytes = 7;
   std::array<char, 4096> answer{};
   EXPECT_LE(read(pair[0], answer.data(), answer.size()), kAlertBytes);
+}
+
+TEST_F(TlsTest, AServerThatIsSlowInEveryHandshakeIsReachedAtALaterAttempt) {
+  using namespace std::chrono_literals;
+  uint16_t port = 0;
+  const int listener = ValueOf(ListenTcp("127.0.0.1", port)).front();
+  const auto server_tls = authority_.Context("y");
+  std::jthread server([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      if (PollUntil(listener, POLLIN, Deadline::After(10ms)) == 0) continue;
+      const int accepted = accept4(listener, nullptr, nullptr, SOCK_NONBLOCK);
+      std::this_thread::sleep_for(200ms);
+      const auto stream = ValueOf(Stream::Tls(accepted, *server_tls, Stream::Side::kServer));
+      while (stream->Handshake().state == IoState::kWantRead && !stop.stop_requested())
+        PollUntil(accepted, POLLIN, Deadline::After(10ms));
+    }
+    close(listener);
+  });
+  bool has_connected = false;
+  ChannelOptions options = NewChannelOptions();
+  options.connect_timeout = 50ms;
+  options.on_connect = [&](const Address&, const Status& outcome, BootTime) {
+    has_connected |= outcome.ok();
+  };
+  const auto channel = MakeChannel({"127.0.0.1", port, ""}, options, poller_);
+  for (const Deadline deadline = Deadline::After(10s); !has_connected && !deadline.Passed();) {
+    std::ignore = channel->CallRaw(v1::ADMIN_WHERE, v1::Hello(), {}, deadline);
+    std::this_thread::sleep_for(10ms);
+  }
+  EXPECT_TRUE(has_connected);
 }
 
 TEST_F(TlsTest, TlsOnAPlainPortFailsWithinTheDeadline) {

@@ -3,6 +3,8 @@
 
 #include <gmock/gmock.h>
 
+#include <thread>
+
 #include "tests/cli/fake_group.h"
 #include "tests/cli/surveys.h"
 
@@ -66,6 +68,18 @@ TEST_F(SurveyTest, WhoSaysNothingIsNamedWithTheReason) {
   EXPECT_EQ(BestOf(survey), nullptr);
   EXPECT_EQ(NobodyAnswers(survey).code(), ErrorCode::kUnavailable);
   EXPECT_THAT(NobodyAnswers(survey).message(), testing::HasSubstr(group_.AddressOf(3).ToString()));
+}
+
+TEST_F(SurveyTest, MetaserversThatAreAllSlowAreAskedAgain) {
+  for (int number = 1; number <= 3; ++number) group_.Pause(number);
+  const std::jthread recovery([this] {
+    std::this_thread::sleep_for(kSurveyTime * 3 / 4);  // Calls that were taken stay unanswered.
+    for (int number = 1; number <= 3; ++number)
+      group_.Change(number, [](FakeMember& member) { member.paused = false; });
+  });
+  AdminClient client = Client(group_.Access());
+  const Result<Answers> answers = AskBest(client, {}, Deadline::After(kSurveyTime));
+  EXPECT_TRUE(answers.has_value()) << answers.error().ToString();
 }
 
 TEST_F(SurveyTest, ALiarCannotMakeItAskTheWholeWorld) {

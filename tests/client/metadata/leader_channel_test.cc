@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <thread>
+#include <utility>
 
 #include "tests/client/mount_fixture.h"
 
@@ -130,6 +131,23 @@ TEST_F(LeaderChannelTest, OneWrongPortIsNotFinalWhileTheLeaderTakesSeveralRounds
   });
   EXPECT_TRUE(Answered(20s));
   election.Join();
+}
+
+TEST_F(LeaderChannelTest, FindsALeaderThatIsMuchSlowerThanItsFollowers) {
+  Link({1});
+  ASSERT_TRUE(Answered(20s));
+  metas().Lead(3);
+  metas().Pause(3);
+  const std::jthread slow_leader([this](const std::stop_token& stop) {
+    for (uint64_t answered = 0; !stop.stop_requested(); absl::SleepFor(absl::Milliseconds(1))) {
+      const uint64_t received = metas().questions(3) + metas().requests(3);
+      if (std::exchange(answered, received) == received) continue;
+      absl::SleepFor(absl::Milliseconds(300));
+      metas().Resume(3);
+      metas().Pause(3);
+    }
+  });
+  EXPECT_TRUE(Answered(20s));
 }
 
 TEST_F(LeaderChannelTest, FollowsATransferWithoutARest) {
