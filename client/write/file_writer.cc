@@ -304,7 +304,7 @@ void FileWriter::OnTimer() {
   {
     absl::MutexLock lock(&mu_);
     timer_armed_ = false;
-    clean = rounds_.IsClean() && !IsEmptyCommitDue();
+    clean = rounds_.IsClean() && !IsEmptyCommitDue() && !NextCommitPromotes();
     charges_.ReleaseCommitted();  // Their writes may have been dropped.
     rounds_.RequestFlush();
   }

@@ -154,7 +154,10 @@ void FileWriter::RebaseInlineWrites(ErrorCode refusal) {
   if (refusal == ErrorCode::kWouldBlock) contents_.set_inline_forbidden(true);
   intent_.CommitAnswered(/*accepted=*/false);
   commits_.Retry();
-  context_.pool->RunAfter(Backoff().Next(), [self = Shared()] { self->Advance(); });
+  context_.pool->RunAfter(Backoff().Next(), [self = Shared()] {
+    self->Advance();
+    self->owner_.OnMaybeIdle();  // Another mount may have promoted the file.
+  });
 }
 
 }  // namespace cairn::client

@@ -213,7 +213,8 @@ void FileWriter::RemoveHandle() {
   }
   references_.RemoveHandle();
   if (!references_.has_writers()) admission_.ForgetRestOfAppend();
-  if (MustReportFailedWrites()) context_.pool->Submit([self = Shared()] { self->Advance(); });
+  if (MustReportFailedWrites() || PromotionIsDue())
+    context_.pool->Submit([self = Shared()] { self->Advance(); });
   if (references_.has_handles()) {
     must_end_intent_ = !references_.has_writers() && intent_.state() == IntentState::kActive;
     if (must_end_intent_) context_.pool->Submit([self = Shared()] { self->Advance(); });
@@ -308,8 +309,9 @@ bool FileWriter::HasHandles() const {
 
 std::optional<FileWriter::IdleState> FileWriter::StateIfIdle() const {
   absl::MutexLock lock(&mu_);
+  // Closing the file would end the reservation of the chunk that a promotion writes (rule L5).
   if (references_.has_handles() || !rounds_.IsClean() || commits_.paused() || must_report_loss_ ||
-      MustReportFailedWrites() || MustEndMove()) {
+      MustReportFailedWrites() || MustEndMove() || NextCommitPromotes()) {
     return std::nullopt;
   }
   return IdleState{contents_.attributes(), intent_.state(), syncs_.pending(), errors_.unreported()};

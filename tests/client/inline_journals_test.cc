@@ -97,6 +97,22 @@ TEST_F(InlineJournalsTest, AFileThatCannotLeaveItsInodeReleasesItsLeaseEachTime)
   EXPECT_EQ(ReadOnAnotherMount(), "old");
 }
 
+// A close would end the reservation, and a removal could then leave the promoted chunk behind.
+TEST_F(InlineJournalsTest, AJournalStaysOpenBetweenTheAttemptsOfItsPromotion) {
+  MountWithoutDelegations();
+  cluster_.script().Add({.method = v1::METADATA_EXTEND,
+                         .status = Status(ErrorCode::kBelowMinActive, "scripted"),
+                         .times = 0});
+  OpenFilePtr file = Synced("db-journal", contents_);
+  ASSERT_TRUE(cluster_.script().AwaitCount(v1::METADATA_EXTEND, 1));
+  Close(std::move(file));
+  const auto is_closed = [&] { return cluster_.metadata().Extended().empty(); };
+  EXPECT_FALSE(Within(std::chrono::milliseconds(500), is_closed));
+  cluster_.script().Clear();
+  EXPECT_TRUE(Within(std::chrono::seconds(20), [&] { return InlineBytes() == 0 && is_closed(); }));
+  EXPECT_EQ(ReadOnAnotherMount(), contents_);
+}
+
 TEST_F(InlineJournalsTest, OtherFilesGoIntoChunks) {
   Close(Synced("mail", contents_));
   EXPECT_EQ(InlineBytes(), 0u);
