@@ -102,6 +102,7 @@ class TeamCluster:
         def answer() -> str:
             result = self.admin(*words, "--json", check=False)
             assert result.returncode in (0, 5), result
+            print(result.stderr if result.returncode else "", end="", flush=True)
             return result.stdout if result.returncode == 0 else ""
         return json.loads(wait_until(answer, 60, f"an answer to {words}"))
 

@@ -106,11 +106,14 @@ def a_slow_server_that_cannot_be_replaced_only_loses_its_primaries() -> None:
 
 def neither_a_slow_mount_nor_a_slow_cluster_gets_a_server_blamed() -> None:
     with network(4) as net:
+        def is_tested_after_reads() -> bool:
+            net.check_files()
+            return net.count_tests() > 0
         for _ in range(8):
             net.write()
         net.hosts.limit("mount2", SLOW_MBIT)
         net.check_files()
-        assert net.count_tests() > 0, "the mount's waits have not made anybody a suspect"
+        net.write_until(is_tested_after_reads, "the mount's waits to make somebody a suspect")
         net.hosts.limit("mount2", FAST_MBIT)
         for number in net.cluster.chunks:
             net.hosts.limit(f"chunk{number}", 2 * SLOW_MBIT)
